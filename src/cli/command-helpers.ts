@@ -13,8 +13,8 @@ export async function withApiClient(
   {
     flags,
     terminal,
-    fault,
-  }: { readonly flags: Flags; readonly terminal: Terminal; readonly fault: string },
+    errorPrefix,
+  }: { readonly flags: Flags; readonly terminal: Terminal; readonly errorPrefix: string },
   task: (client: Client) => Promise<number>,
 ): Promise<number> {
   let client: Client;
@@ -26,16 +26,20 @@ export async function withApiClient(
   try {
     return await task(client);
   } catch (error) {
-    return reportCommandError(error, fault, terminal);
+    return reportCommandError(error, errorPrefix, terminal);
   } finally {
     client[Symbol.dispose]();
   }
 }
 
 /** Prints an operational error on one line and returns exit code 1. Rethrows any other error. */
-export function reportCommandError(error: unknown, fault: string, terminal: Terminal): number {
+export function reportCommandError(
+  error: unknown,
+  errorPrefix: string,
+  terminal: Terminal,
+): number {
   if (!(error instanceof KvorumError || error instanceof FileError)) throw error;
-  terminal.error(`${fault}: ${error.message}`);
+  terminal.error(`${errorPrefix}: ${error.message}`);
   return 1;
 }
 

@@ -98,7 +98,7 @@ async function runLeaf(
 ): Promise<number> {
   try {
     const command = await load();
-    if (!("least" in command)) return await runCommand(command, args, terminal);
+    if (!("minArgs" in command)) return await runCommand(command, args, terminal);
     return await (await import("./docker/command.ts")).runDockerCommand(command, args, terminal);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;

@@ -37,7 +37,7 @@ export class NetworkAttachmentManager {
       address === ""
         ? networks.allocate(networkId)
         : { addresses: [networks.claim(networkId, address) ?? ""] };
-    if ("fault" in allocation) throw new BadRequestError(allocation.fault);
+    if ("error" in allocation) throw new BadRequestError(allocation.error);
     const [allocated = "", more] = allocation.addresses;
     if (allocated === "")
       throw new BadRequestError(

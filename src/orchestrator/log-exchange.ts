@@ -7,7 +7,7 @@ import { LOG_SESSION_IDLE_TIMEOUT_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } f
 const LINE_OVERHEAD_BYTES = 160;
 
 interface Session {
-  pieces: TaskLogChunk[];
+  chunks: TaskLogChunk[];
   bytes: number;
   /** Callbacks that wake readers waiting for data and writers waiting for buffer space. */
   readonly waiting: Set<() => void>;
@@ -51,10 +51,10 @@ export class LogExchange {
     if (session === undefined)
       throw new KvorumError("unavailable", "The leader has changed: request the logs again");
     this.#resetIdleTimer(id, session);
-    if (session.pieces.length === 0 && waitMs > 0)
+    if (session.chunks.length === 0 && waitMs > 0)
       await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_IDLE_TIMEOUT_MS / 2));
-    const { pieces: chunks } = session;
-    session.pieces = [];
+    const { chunks } = session;
+    session.chunks = [];
     session.bytes = 0;
     wake(session);
     return chunks;
@@ -67,7 +67,7 @@ export class LogExchange {
   async push(id: string, chunks: readonly TaskLogChunk[]): Promise<boolean> {
     const session = this.#sessions.get(id);
     if (session === undefined) return false;
-    session.pieces.push(...chunks);
+    session.chunks.push(...chunks);
     for (const { lines } of chunks)
       for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
     wake(session);
@@ -83,7 +83,7 @@ export class LogExchange {
         `Too many clients read the output of tasks: the maximum is ${MAX_LOG_SESSIONS}`,
       );
     const session = {
-      pieces: [],
+      chunks: [],
       bytes: 0,
       waiting: new Set<() => void>(),
       end: { [Symbol.dispose]: () => undefined },

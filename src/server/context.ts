@@ -28,7 +28,7 @@ export interface ServerContext {
   readonly settings: ServerSettings;
   readonly platform: Platform;
   readonly logger: Logger;
-  readonly meters: ServerMetrics;
+  readonly metrics: ServerMetrics;
   readonly raft: RaftNode;
   readonly rpc: Rpc;
   readonly state: StateStore;

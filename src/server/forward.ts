@@ -17,9 +17,9 @@ const HOLD_RESET_MS = 1_000;
 
 export interface ForwardedCall<T> {
   /** Runs the call on this server when it is the leader. */
-  readonly here: () => Promise<T>;
+  readonly runLocally: () => Promise<T>;
   /** Sends the call to a remote leader. `onCancel` cancels that RPC. */
-  readonly there: (
+  readonly runOnLeader: (
     leader: { readonly id: NodeId; readonly address: string },
     onCancel: (run: () => void) => void,
   ) => Promise<T>;
@@ -90,7 +90,7 @@ export class LeaderForwarder {
   }
 
   async #attempt<T>(call: ForwardedCall<T>): Promise<T> {
-    if (this.#leadership.isLeader) return call.here();
+    if (this.#leadership.isLeader) return call.runLocally();
     const { leader } = this.#leadership.view;
     if (leader === undefined) throw new NoLeaderError();
     this.#forwarded.add(1);
@@ -102,7 +102,7 @@ export class LeaderForwarder {
       attempt.fire,
     );
     try {
-      return await call.there(leader, attempt.onCancel);
+      return await call.runOnLeader(leader, attempt.onCancel);
     } catch (error) {
       if (!(error instanceof KvorumError) || call.plain === true) throw error;
       if (moved.fired && !call.reads)

@@ -35,7 +35,7 @@ export interface ReadRouterOptions {
   readonly leadership: LeadershipTracker;
   readonly forwarder: LeaderForwarder;
   readonly blocking: BlockingQueries;
-  readonly meters: ServerMetrics;
+  readonly metrics: ServerMetrics;
   readonly access: AclEnforcer;
 }
 
@@ -65,7 +65,7 @@ export class ReadRouter {
     onCancel: OnCancel,
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
-    this.#deps.meters.query.add(1);
+    this.#deps.metrics.query.add(1);
     // The cast is safe because the value comes from this method's own handler.
     return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<
       MethodResponse<M>
@@ -89,8 +89,8 @@ export class ReadRouter {
       (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#holdsLease())
     )
       return undefined;
-    const { blocking, meters } = this.#deps;
-    meters.query.add(1);
+    const { blocking, metrics } = this.#deps;
+    metrics.query.add(1);
     const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
     const result = blocking.now(minIndex, call.read);
     // The cast is safe for the same reason as in `handleRead`.
@@ -101,12 +101,12 @@ export class ReadRouter {
 
   /** Confirms that this server is still the leader. Rejects with `not-leader` or `no-leader`. */
   async confirmLeadership(consistent: boolean): Promise<void> {
-    const { raft, leadership, clock, meters } = this.#deps;
+    const { raft, leadership, clock, metrics } = this.#deps;
     if (!leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");
     if (!consistent && raft.holdsLease()) return;
     const startedAt = clock.now();
     await raft.readBarrier();
-    meters.consistentRead.observe(clock.now() - startedAt);
+    metrics.consistentRead.observe(clock.now() - startedAt);
   }
 
   /** Returns this server's last contact with the leader and whether a leader is known. */
@@ -203,8 +203,8 @@ export class ReadRouter {
     const remainingOptions = (): ReadOptions =>
       this.#withRemainingWait(call.options, clock.now() - startedAt);
     return forwarder.run({
-      here: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
-      there: async (leader, onCancel) => {
+      runLocally: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
+      runOnLeader: async (leader, onCancel) => {
         const options = remainingOptions();
         const request = { ...STABLE_SHAPE, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;

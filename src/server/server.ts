@@ -75,14 +75,14 @@ export function createServer(options: ServerOptions): Server {
     clock: platform.clock,
     random: platform.random,
     holdMs: settings.rpcHoldTimeoutMs,
-    forwarded: context.meters.crossForward,
+    forwarded: context.metrics.crossForward,
   });
   const blocking = new BlockingQueries({
     deadlines: rpc.deadlines,
     locks: context.lockHandover,
     clock: platform.clock,
     random: platform.random,
-    waiting: context.meters.blocking,
+    waiting: context.metrics.blocking,
     generation: () => context.state.generation,
     defaultWaitMs: settings.defaultQueryTimeMs,
     maxWaitMs: settings.maxQueryTimeMs,
@@ -105,7 +105,7 @@ export function createServer(options: ServerOptions): Server {
     leadership: context.leadership,
     forwarder,
     blocking,
-    meters: context.meters,
+    metrics: context.metrics,
     access: context.access,
   });
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
@@ -152,7 +152,7 @@ function createContext({
     settings,
     platform,
     logger: platform.log.logger.named("server"),
-    meters: createServerMetrics(platform.metrics),
+    metrics: createServerMetrics(platform.metrics),
     raft,
     rpc,
     state: hub.state,
@@ -332,8 +332,8 @@ class Dispatcher {
     const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
     return this.#forwarder.run({
-      here: () => this.#runAsLeader(method, request),
-      there: (leader, onCancelRemote) =>
+      runLocally: () => this.#runAsLeader(method, request),
+      runOnLeader: (leader, onCancelRemote) =>
         context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
       reads: looks,
       cancel,
@@ -361,8 +361,8 @@ class Dispatcher {
     if (remote !== undefined) return remote.saveSnapshot(request);
     if (forwarded || request.options.consistency === "stale") return this.#snapshots.save(request);
     return this.#forwarder.run({
-      here: () => this.#snapshots.save(request),
-      there: (leader) => context.rpc.saveSnapshot(leader, request),
+      runLocally: () => this.#snapshots.save(request),
+      runOnLeader: (leader) => context.rpc.saveSnapshot(leader, request),
       reads: true,
       plain: true,
       cancel: new CallCancellation(),
@@ -381,8 +381,8 @@ class Dispatcher {
     const target = await this.#forwarder.run<
       "here" | Parameters<typeof context.rpc.restoreSnapshot>[0]
     >({
-      here: async () => "here",
-      there: async (leader) => leader,
+      runLocally: async () => "here",
+      runOnLeader: async (leader) => leader,
       reads: true,
       cancel: new CallCancellation(),
     });

@@ -98,7 +98,7 @@ export async function sendJson<T>(
  */
 export function useMutation(): readonly [
   run: (task: () => Promise<string | undefined>) => void,
-  fault: string,
+  error: string,
 ] {
   const [errorMessage, setErrorMessage] = useState("");
   const run = (task: () => Promise<string | undefined>): void => {

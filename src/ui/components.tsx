@@ -134,7 +134,7 @@ export function LoadingBoundary<T>({
   readonly missing?: string;
   readonly children: (value: T) => ComponentChildren;
 }) {
-  const { value, status, fault } = live;
+  const { value, status, error } = live;
   if (status === 404) return <p class="empty">{missing ?? t("noSuchThing")}</p>;
   if (status === 403)
     return (
@@ -144,11 +144,11 @@ export function LoadingBoundary<T>({
     );
   if (value === undefined)
     return (
-      <p class="empty">{fault === "" ? t("loading") : status === 0 ? t("notReached") : fault}</p>
+      <p class="empty">{error === "" ? t("loading") : status === 0 ? t("notReached") : error}</p>
     );
   return (
     <>
-      {fault === "" ? null : <p class="notice">{t("notUpToDate")}</p>}
+      {error === "" ? null : <p class="notice">{t("notUpToDate")}</p>}
       {children(value)}
     </>
   );

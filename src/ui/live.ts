@@ -5,7 +5,7 @@ import { fetchJson, ResponseError } from "./api.ts";
 export interface LiveQueryState<T> {
   readonly value: T | undefined;
   /** Error message of the last attempt, or empty if it succeeded. */
-  readonly fault: string;
+  readonly error: string;
   /** HTTP status of the error response, or 0 if there was none. */
   readonly status: number;
 }
@@ -21,7 +21,7 @@ const PAUSE_MS = 600;
 const RETRY_MS = 1_500;
 /** The agent is considered unreachable if it has not responded this long after the wait time. */
 const RESPONSE_GRACE_MS = 5_000;
-const INITIAL_STATE: LiveQueryState<never> = { value: undefined, fault: "", status: 0 };
+const INITIAL_STATE: LiveQueryState<never> = { value: undefined, error: "", status: 0 };
 
 let lastResponseAt = 0;
 let isLost = false;
@@ -59,14 +59,14 @@ export function useLiveQuery<T>(
       stop.signal,
       (responses) => {
         markConnected();
-        setLive({ value: load(responses), fault: "", status: 0 });
+        setLive({ value: load(responses), error: "", status: 0 });
       },
       (error) => {
         if (error instanceof ResponseError) markConnected();
         else markDisconnected();
         setLive((now) => ({
           value: error instanceof ResponseError ? undefined : now.value,
-          fault: String(error instanceof Error ? error.message : error),
+          error: String(error instanceof Error ? error.message : error),
           status: error instanceof ResponseError ? error.status : 0,
         }));
       },

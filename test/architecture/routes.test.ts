@@ -12,10 +12,10 @@ describe("the routes of the HTTP API", () => {
 
   it("each document their purpose, responses and parameters", () => {
     const undocumented = ROUTES.filter(
-      ({ about, answers, parameters }) =>
-        about === "" ||
-        Object.keys(answers).length === 0 ||
-        parameters.some((one) => one.about === ""),
+      ({ description, responses, parameters }) =>
+        description === "" ||
+        Object.keys(responses).length === 0 ||
+        parameters.some((one) => one.description === ""),
     );
     assert.deepEqual(
       undocumented.map(({ method, path }) => `${method} ${path}`),
@@ -38,9 +38,21 @@ function renderPage(routes: readonly Route[]): string {
   return `${sections.slice(1).join("\n")}\n`;
 }
 
-function renderRoute({ method, path, about, parameters, body, answers }: Route): readonly string[] {
-  const lines = ["", `### ${method === "*" ? "any method" : method} ${path}`, "", `${about}.`];
-  if (body.kind !== "none") lines.push("", `Body: ${body.about}.`);
+function renderRoute({
+  method,
+  path,
+  description,
+  parameters,
+  body,
+  responses,
+}: Route): readonly string[] {
+  const lines = [
+    "",
+    `### ${method === "*" ? "any method" : method} ${path}`,
+    "",
+    `${description}.`,
+  ];
+  if (body.kind !== "none") lines.push("", `Body: ${body.description}.`);
   if (parameters.length > 0)
     lines.push(
       "",
@@ -53,11 +65,11 @@ function renderRoute({ method, path, about, parameters, body, answers }: Route):
     "",
     "| status | meaning |",
     "| --- | --- |",
-    ...Object.entries(answers).map(([status, meaning]) => `| ${status} | ${meaning} |`),
+    ...Object.entries(responses).map(([status, meaning]) => `| ${status} | ${meaning} |`),
   ];
 }
 
 function parameterRow(parameter: Parameter): string {
   const where = parameter.in === "query" ? "" : ` (${parameter.in})`;
-  return `| \`${parameter.name}\`${where} | ${parameter.kind} | ${parameter.about} |`;
+  return `| \`${parameter.name}\`${where} | ${parameter.kind} | ${parameter.description} |`;
 }

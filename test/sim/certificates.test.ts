@@ -22,19 +22,19 @@ const { request, key } = await createCsr();
 class CertificateWorld {
   readonly scheduler = new Scheduler();
   readonly worker = new SimProcess(this.scheduler, "worker", 1);
-  lifeMs: number;
+  lifetimeMs: number;
   isManagerUp = true;
   issued = 0;
   #identity: AgentIdentity | undefined;
   /** Signing runs on real threads, so virtual time stops until it is done. */
   #signing: Promise<unknown> | undefined;
 
-  private constructor(lifeMs: number) {
-    this.lifeMs = lifeMs;
+  private constructor(lifetimeMs: number) {
+    this.lifetimeMs = lifetimeMs;
   }
 
-  static async start(lifeMs: number): Promise<CertificateWorld> {
-    const world = new CertificateWorld(lifeMs);
+  static async start(lifetimeMs: number): Promise<CertificateWorld> {
+    const world = new CertificateWorld(lifetimeMs);
     const { scheduler, worker } = world;
     await world.#sign();
     const renew = (): Promise<void> => {
@@ -72,7 +72,7 @@ class CertificateWorld {
     const cluster = {
       id: "c",
       authority,
-      spec: { CAConfig: { NodeCertExpiry: this.lifeMs * 1e6 } },
+      spec: { CAConfig: { NodeCertExpiry: this.lifetimeMs * 1e6 } },
     };
     const nodes = new Map([["n", { agentId: "a", spec: { Role: "worker" } }]]);
     const sign = createCertificateSigner({
@@ -106,7 +106,7 @@ class CertificateWorld {
 describe("certificates in virtual time", () => {
   it("are renewed halfway, and take a new --cert-expiry at the next renewal", async () => {
     const world = await CertificateWorld.start(4 * HOUR_MS);
-    world.lifeMs = HOUR_MS;
+    world.lifetimeMs = HOUR_MS;
     for (const [minutes, issued] of [
       [118, 1],
       [4, 2],

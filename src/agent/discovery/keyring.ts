@@ -84,7 +84,7 @@ function run(
   }
 }
 
-function summarizeFailures({ nodes, answers, errors }: KeyQueryResult): string {
+function summarizeFailures({ nodes, responseCount, errors }: KeyQueryResult): string {
   if (errors > 0) return `${errors}/${nodes} nodes reported failure`;
-  return answers < nodes ? `${answers}/${nodes} nodes reported success` : "";
+  return responseCount < nodes ? `${responseCount}/${nodes} nodes reported success` : "";
 }

@@ -62,14 +62,14 @@ export interface RunnerOptions {
    * This agent's private directory for task state. Secrets are stored here only if no tmpfs is
    * available.
    */
-  readonly folder: string;
+  readonly directory: string;
   /** Number of spare network sandboxes to keep ready. Defaults to 0. */
   readonly spareSandboxes?: number;
   /** Options for process tasks, or `undefined` to disable them. */
   readonly processes:
     | {
         /** The default working directory. */
-        readonly workingFolder: string;
+        readonly workingDirectory: string;
         /** The agent's own environment. */
         readonly env: Readonly<Record<string, string | undefined>>;
       }
@@ -129,11 +129,11 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = new TaskFiles(platform.privateFiles, {
     nodeId,
-    onDisk: `${options.folder}/files`,
+    onDisk: `${options.directory}/files`,
   });
   const formerNodes =
     engine &&
-    new FormerNodeCleaner({ engine, logger, nodeId, owner: resolve(options.folder), platform });
+    new FormerNodeCleaner({ engine, logger, nodeId, owner: resolve(options.directory), platform });
   const containers =
     engine === undefined || monitor === undefined || formerNodes === undefined
       ? undefined
@@ -158,7 +158,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
           logger,
           taskFiles,
           node,
-          folder: `${options.folder}/processes`,
+          directory: `${options.directory}/processes`,
         });
   const processDriver: TaskDriver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
   const containerDriver: TaskDriver =

@@ -16,11 +16,11 @@ export class WatchCheckpointStore {
   readonly #seen = new Map<string, WatchCheckpoint>();
 
   private constructor({
-    directory: folder,
+    directory,
     files,
     logger,
   }: { readonly directory: string; readonly files: Files; readonly logger: Logger }) {
-    this.#directory = folder === "" ? "" : `${folder}/watches`;
+    this.#directory = directory === "" ? "" : `${directory}/watches`;
     this.#files = files;
     this.#logger = logger;
   }

@@ -101,9 +101,9 @@ async function callHttpHandler(
 }
 
 /** Formats the captured end of the output, noting any truncation. */
-function formatOutput({ kept, totalBytes }: OutputTail): string {
-  const text = kept.toString("utf8");
-  return totalBytes > kept.length
-    ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}`
+function formatOutput({ retained, totalBytes }: OutputTail): string {
+  const text = retained.toString("utf8");
+  return totalBytes > retained.length
+    ? `Captured ${retained.length} of ${totalBytes} bytes\n...\n${text}`
     : text;
 }

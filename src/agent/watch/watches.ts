@@ -59,10 +59,10 @@ export class Watches implements AsyncDisposable {
   }
 
   static async open(options: WatchesOptions): Promise<Watches> {
-    const { directory: folder, platform, logger } = options;
+    const { directory, platform, logger } = options;
     return new Watches(
       options,
-      await WatchCheckpointStore.open({ directory: folder, files: platform.files, logger }),
+      await WatchCheckpointStore.open({ directory, files: platform.files, logger }),
     );
   }
 

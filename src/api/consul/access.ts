@@ -99,13 +99,13 @@ async function handleGuarded(
   call: Call,
   context: RouteContext,
 ): Promise<RouteResponse> {
-  const may = await context.access.authorizer(call.token);
+  const authorizer = await context.access.authorizer(call.token);
   return toAwaitable(
     route.handle(call, {
       ...STABLE_SHAPE,
       ...context,
-      authorizer: may,
-      agent: withAclEnforcement(context.agent, may, context.config.nodeName),
+      authorizer,
+      agent: withAclEnforcement(context.agent, authorizer, context.config.nodeName),
     }),
   );
 }

@@ -8,11 +8,11 @@ import { MAX_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
 import type { BodyRule } from "./route.ts";
 
 /** Returns the rule for a JSON request body with the default size limit. */
-export function jsonBody(about: string): BodyRule {
+export function jsonBody(description: string): BodyRule {
   return {
     kind: "collect",
     type: "application/json",
-    about,
+    description,
     limit: () => ({ announced: MAX_JSON_BYTES, collected: MAX_JSON_BYTES }),
     tooLarge: (size, limit) => `Request body(${size} bytes) too large, max size: ${limit} bytes.`,
   };

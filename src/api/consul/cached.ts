@@ -16,7 +16,7 @@ export const CACHE_PARAMETERS: readonly Parameter[] = [
     name: "Cache-Control",
     in: "header",
     kind: "text",
-    about: "Used with `cached`. Supports max-age, must-revalidate and stale-if-error",
+    description: "Used with `cached`. Supports max-age, must-revalidate and stale-if-error",
   },
 ];
 

@@ -4,38 +4,42 @@ import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model
 import type { AgentApi, LocalRegistry, UserEventService } from "./interfaces.ts";
 
 /** Wraps the agent so that every operation enforces the token's ACL rules. */
-export function withAclEnforcement(agent: AgentApi, may: Authorizer, nodeName: string): AgentApi {
+export function withAclEnforcement(
+  agent: AgentApi,
+  authorizer: Authorizer,
+  nodeName: string,
+): AgentApi {
   const requireAgentAccess = (access: "read" | "write"): void =>
-    requirePermission(may, may.allows("agent", nodeName, access));
+    requirePermission(authorizer, authorizer.allows("agent", nodeName, access));
   return {
     get metrics() {
       requireAgentAccess("read");
       return agent.metrics;
     },
     get profiler() {
-      requirePermission(may, may.allowsGlobal("operator", "read"));
+      requirePermission(authorizer, authorizer.allowsGlobal("operator", "read"));
       return agent.profiler;
     },
-    events: guardedEvents(agent.events, may),
-    local: guardedLocal(agent.local, may, nodeName),
+    events: guardedEvents(agent.events, authorizer),
+    local: guardedLocal(agent.local, authorizer, nodeName),
     async self() {
       requireAgentAccess("read");
       return agent.self();
     },
     members: async (options) =>
-      (await agent.members(options)).filter(({ name }) => may.allows("node", name, "read")),
+      (await agent.members(options)).filter(({ name }) => authorizer.allows("node", name, "read")),
     suspicions: (options) =>
-      agent.suspicions(options).filter(({ name }) => may.allows("node", name, "read")),
+      agent.suspicions(options).filter(({ name }) => authorizer.allows("node", name, "read")),
     async join(addresses, options) {
       requireAgentAccess("write");
       return agent.join(addresses, options);
     },
     async forceLeave(name, options) {
-      requirePermission(may, may.allowsGlobal("operator", "write"));
+      requirePermission(authorizer, authorizer.allowsGlobal("operator", "write"));
       return agent.forceLeave(name, options);
     },
     async host() {
-      requirePermission(may, may.allowsGlobal("operator", "read"));
+      requirePermission(authorizer, authorizer.allowsGlobal("operator", "read"));
       return agent.host();
     },
     async reload() {
@@ -50,32 +54,36 @@ export function withAclEnforcement(agent: AgentApi, may: Authorizer, nodeName: s
 }
 
 /** Filters events by ACL. Firing an event is authorized by the servers. */
-function guardedEvents(events: UserEventService, may: Authorizer): UserEventService {
+function guardedEvents(events: UserEventService, authorizer: Authorizer): UserEventService {
   return {
     fire: (event) => events.fire(event),
-    recent: () => events.recent().filter(({ name }) => may.allows("event", name, "read")),
+    recent: () => events.recent().filter(({ name }) => authorizer.allows("event", name, "read")),
     onNext: (run) => events.onNext(run),
   };
 }
 
-function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): LocalRegistry {
+function guardedLocal(
+  local: LocalRegistry,
+  authorizer: Authorizer,
+  nodeName: string,
+): LocalRegistry {
   const onService = (name: string): void =>
     requirePermission(
-      may,
-      may.allows("service", name, "write"),
+      authorizer,
+      authorizer.allows("service", name, "write"),
       `Missing service:write on ${name}`,
     );
   const requireNodeWrite = (): void =>
     requirePermission(
-      may,
-      may.allows("node", nodeName, "write"),
+      authorizer,
+      authorizer.allows("node", nodeName, "write"),
       `Missing node:write on ${nodeName}`,
     );
   const authorizeScriptChecks = (checks: readonly CheckDefinition[]): void => {
     if (checks.some(({ args }) => args.length > 0))
       requirePermission(
-        may,
-        may.allowsGlobal("host", "write"),
+        authorizer,
+        authorizer.allowsGlobal("host", "write"),
         "Missing host:write for a check that runs a program",
       );
   };
@@ -95,27 +103,27 @@ function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): 
   };
   return {
     services: (filter) =>
-      local.services(filter).filter(({ service }) => may.allows("service", service, "read")),
+      local.services(filter).filter(({ service }) => authorizer.allows("service", service, "read")),
     checks: (filter) =>
       local
         .checks(filter)
         .filter(({ serviceId, serviceName }) =>
           serviceId === ""
-            ? may.allows("node", nodeName, "read")
-            : may.allows("service", serviceName, "read"),
+            ? authorizer.allows("node", nodeName, "read")
+            : authorizer.allows("service", serviceName, "read"),
         ),
     // Read access to a service includes the node checks that affect its health.
     checksOf(serviceId) {
       const name = getServiceName(serviceId);
-      return name !== undefined && may.allows("service", name, "read")
+      return name !== undefined && authorizer.allows("service", name, "read")
         ? local.checksOf(serviceId)
         : [];
     },
     service(id) {
       const found = local.service(id);
       requirePermission(
-        may,
-        found === undefined || may.allows("service", found.service.service, "read"),
+        authorizer,
+        found === undefined || authorizer.allows("service", found.service.service, "read"),
       );
       return found;
     },
@@ -147,11 +155,11 @@ function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): 
     transitions(checkId) {
       const check = local.checks("").find((one) => one.checkId === checkId);
       requirePermission(
-        may,
+        authorizer,
         check === undefined ||
           (check.serviceId === ""
-            ? may.allows("node", nodeName, "read")
-            : may.allows("service", check.serviceName, "read")),
+            ? authorizer.allows("node", nodeName, "read")
+            : authorizer.allows("service", check.serviceName, "read")),
       );
       return local.transitions(checkId);
     },
@@ -160,7 +168,7 @@ function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): 
       return local.serviceMaintenance(id, request);
     },
     async nodeMaintenance(request) {
-      requirePermission(may, may.allows("node", nodeName, "write"));
+      requirePermission(authorizer, authorizer.allows("node", nodeName, "write"));
       return local.nodeMaintenance(request);
     },
   };
@@ -175,11 +183,11 @@ function checksOf({ checks, connect }: ServiceDefinition): readonly CheckDefinit
  * Throws `permission-denied` with Consul's message if `allowed` is false. `allowed` must come from
  * the authorizer's most recent check, because the error includes the details of that denial.
  */
-export function requirePermission(may: Authorizer, allowed: boolean, missing = ""): void {
+export function requirePermission(authorizer: Authorizer, allowed: boolean, missing = ""): void {
   if (!allowed)
     throw new KvorumError(
       "permission-denied",
       missing === "" ? "Permission denied" : `Permission denied: ${missing}`,
-      { detail: may.lastDenial },
+      { detail: authorizer.lastDenial },
     );
 }

@@ -9,7 +9,7 @@ export interface Credentials {
   /** CA certificates for verifying client certificates. */
   readonly authorities: readonly Uint8Array[];
   /** `verify_incoming_https`: reject clients without a valid certificate. */
-  readonly clientsMustShow: boolean;
+  readonly requiresClientCertificate: boolean;
   readonly minVersion: SecureVersion;
   /** Colon-separated OpenSSL cipher names, or empty for the defaults. */
   readonly ciphers: string;
@@ -30,7 +30,7 @@ export function toHttpsTlsOptions({
   cert,
   key,
   authorities,
-  clientsMustShow,
+  requiresClientCertificate,
   minVersion,
   ciphers,
   preferOurCiphers,
@@ -40,8 +40,8 @@ export function toHttpsTlsOptions({
     key: Buffer.from(key),
     ...(authorities.length === 0 ? {} : { ca: authorities.map((ca) => Buffer.from(ca)) }),
     // A client certificate is requested only if it is required.
-    requestCert: clientsMustShow,
-    rejectUnauthorized: clientsMustShow,
+    requestCert: requiresClientCertificate,
+    rejectUnauthorized: requiresClientCertificate,
     minVersion,
     // Disable OpenSSL's security level, so that only the agent's configuration restricts TLS
     // versions and ciphers.

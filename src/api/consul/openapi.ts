@@ -6,10 +6,10 @@ import { jsonResponse } from "./route-response.ts";
 export const openapiRoute: Route = {
   method: "GET",
   path: "/v1/openapi.json",
-  about: "Get the OpenAPI 3.1 description of this API",
+  description: "Get the OpenAPI 3.1 description of this API",
   parameters: [],
   body: NO_BODY,
-  answers: { 200: "An OpenAPI document" },
+  responses: { 200: "An OpenAPI document" },
   handle: (_call, context) =>
     jsonResponse(writeJson(describeRoutes(context.routes, context.config.version))),
 };
@@ -40,11 +40,11 @@ export function describeRoutes(routes: readonly Route[], version: string): JsonO
 function describeOperation(route: Route, path: string): JsonObject {
   return {
     operationId: `${route.method.toLowerCase()}${path.replace(/[^a-zA-Z0-9]+(\w)?/g, (_, letter: string | undefined) => (letter ?? "").toUpperCase())}`,
-    summary: route.about,
+    summary: route.description,
     parameters: route.parameters.map(describeParameter),
     requestBody: describeBody(route),
     responses: Object.fromEntries(
-      Object.entries(route.answers).map(([status, about]) => [status, { description: about }]),
+      Object.entries(route.responses).map(([status, description]) => [status, { description }]),
     ),
   };
 }
@@ -62,7 +62,7 @@ function describeParameter(parameter: Parameter): JsonObject {
     name: parameter.name,
     in: parameter.in,
     required: parameter.in === "path",
-    description: parameter.about,
+    description: parameter.description,
     allowEmptyValue: parameter.kind === "presence" ? true : undefined,
     schema: SCHEMAS[parameter.kind],
   };
@@ -72,5 +72,5 @@ function describeBody(route: Route): JsonObject | undefined {
   const { body } = route;
   if (body.kind === "none") return undefined;
   const type = body.kind === "collect" ? body.type : "application/octet-stream";
-  return { description: body.about, content: { [type]: {} } };
+  return { description: body.description, content: { [type]: {} } };
 }

@@ -28,7 +28,7 @@ export interface Parameter {
   readonly name: string;
   readonly in: "path" | "query" | "header";
   readonly kind: ParameterKind;
-  readonly about: string;
+  readonly description: string;
 }
 
 /** How a route consumes the request body. */
@@ -42,7 +42,7 @@ export type BodyRule =
   | {
       readonly kind: "collect";
       readonly type: "application/json" | "application/octet-stream";
-      readonly about: string;
+      readonly description: string;
       readonly limit: (config: HttpConfig) => {
         readonly announced: number;
         readonly collected: number;
@@ -50,7 +50,7 @@ export type BodyRule =
       readonly tooLarge: (size: number, limit: number) => string;
     }
   /** The route reads the body from `call.stream`. */
-  | { readonly kind: "stream"; readonly about: string };
+  | { readonly kind: "stream"; readonly description: string };
 
 /** Describes each status code that a route can return. */
 export type ResponseDescriptions = Readonly<Record<number, string>>;
@@ -63,10 +63,10 @@ export type ResponseDescriptions = Readonly<Record<number, string>>;
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE" | "OPTIONS" | "*";
   readonly path: `/v1/${string}` | `/debug/${string}`;
-  readonly about: string;
+  readonly description: string;
   readonly parameters: readonly Parameter[];
   readonly body: BodyRule;
-  readonly answers: ResponseDescriptions;
+  readonly responses: ResponseDescriptions;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
   readonly handle: (call: Call, context: RouteContext) => MaybeAsync<RouteResponse>;
 }
@@ -74,11 +74,11 @@ export interface Route {
 export const NO_BODY: BodyRule = { kind: "none" };
 
 /** Declares a query parameter. */
-export function queryParam(name: string, kind: ParameterKind, about: string): Parameter {
-  return { name, in: "query", kind, about };
+export function queryParam(name: string, kind: ParameterKind, description: string): Parameter {
+  return { name, in: "query", kind, description };
 }
 
 /** Declares the parameter at the end of a path. */
-export function pathParam(name: string, about: string): Parameter {
-  return { name, in: "path", kind: "text", about };
+export function pathParam(name: string, description: string): Parameter {
+  return { name, in: "path", kind: "text", description };
 }

@@ -25,7 +25,7 @@ export async function runCall(
     gate.admit(call.source.remoteAddress);
     if (gate.blocks(call.path))
       return textResponse(403, "Endpoint is blocked by agent configuration");
-    const route = endpoint.byMethod.get(call.method) ?? endpoint.otherwise;
+    const route = endpoint.byMethod.get(call.method) ?? endpoint.fallback;
     if (route === undefined) return handleUnsupportedMethod(endpoint, call);
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
     if (route.body.kind === "collect") {

@@ -8,7 +8,7 @@ export interface Endpoint {
   readonly subtree: boolean;
   readonly byMethod: ReadonlyMap<string, Route>;
   /** The fallback for methods without their own route. */
-  readonly otherwise: Route | undefined;
+  readonly fallback: Route | undefined;
   /** The value of the `Allow` header, such as `OPTIONS,GET,PUT`. */
   readonly allow: string;
 }
@@ -92,7 +92,7 @@ function buildEndpoint(pattern: string, routes: readonly Route[]): Endpoint {
     byMethod: new Map(
       routes.filter((route) => route.method !== "*").map((route) => [route.method, route]),
     ),
-    otherwise: routes.find((route) => route.method === "*"),
+    fallback: routes.find((route) => route.method === "*"),
     allow: ["OPTIONS", ...named.map((route) => route.method)].join(","),
   };
 }

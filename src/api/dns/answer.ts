@@ -178,7 +178,7 @@ function* fillQuery(
   context: ResolveContext,
 ): AnswerSteps<void> {
   const subnet = question.edns?.subnet;
-  reply.forEverybody = false;
+  reply.isShareable = false;
   const found: LookupResult = yield {
     ...STABLE_SHAPE,
     ...parsed,

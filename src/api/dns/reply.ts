@@ -17,7 +17,7 @@ export interface Reply {
   /**
    * Whether the response is valid for all clients, so that its subnet scope is 0 (RFC 7871 §7.2.1).
    */
-  forEverybody: boolean;
+  isShareable: boolean;
   /** Whether the records were selected or ordered at random. */
   randomized: boolean;
 }
@@ -40,7 +40,7 @@ export function emptyReply(head: QueryHeader, code: ReplyCode = RCODE.noError): 
     authorities: [],
     additionals: [],
     edns: undefined,
-    forEverybody: true,
+    isShareable: true,
     randomized: false,
   };
 }
@@ -48,10 +48,10 @@ export function emptyReply(head: QueryHeader, code: ReplyCode = RCODE.noError): 
 /** Builds the OPT record, echoing the client's buffer size and subnet with the response's scope. */
 export function buildEdnsReply(
   { edns }: Pick<Question, "edns">,
-  { code, forEverybody }: Pick<Reply, "code" | "forEverybody">,
+  { code, isShareable }: Pick<Reply, "code" | "isShareable">,
 ): EdnsReply | undefined {
   if (edns === undefined) return undefined;
-  const global = forEverybody || (code !== RCODE.noError && code !== RCODE.formatError);
+  const global = isShareable || (code !== RCODE.noError && code !== RCODE.formatError);
   return { size: edns.size, option: subnetOption(edns, global) };
 }
 

@@ -28,12 +28,12 @@ export const PAGE_NOT_FOUND = engineApiError(404, "page not found");
 export function sendEngineResponse(
   response: ServerResponse,
   { status, body }: EngineResponse,
-  { facts, version }: { facts: ApiServerInfo; version: string | undefined },
+  { serverInfo, version }: { serverInfo: ApiServerInfo; version: string | undefined },
 ): void {
   if (response.destroyed || response.headersSent) return;
   // Docker's router sends "page not found" before the middleware that adds the version headers.
   const message = status >= 400 ? getErrorMessage(body) : undefined;
-  const api = message === PAGE_NOT_FOUND.body.message ? {} : apiHeaders(facts);
+  const api = message === PAGE_NOT_FOUND.body.message ? {} : apiHeaders(serverInfo);
   const plain =
     message !== undefined &&
     version !== undefined &&

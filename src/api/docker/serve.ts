@@ -55,21 +55,21 @@ export async function serveEngineRequest(
   const target = parseEngineTarget(request.url ?? "/");
   const method = request.method ?? "GET";
   const info = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
-  const sendOptions = { facts: info, version: target.version };
+  const sendOptions = { serverInfo: info, version: target.version };
   try {
     await authorizeEngineCaller(context, request);
     if (isHandledByAgent(method, target.path)) {
       const versionError = checkApiVersion(target, info);
       const result =
         versionError ??
-        (await handleInAgent(context, { ...target, facts: info, request, response }));
+        (await handleInAgent(context, { ...target, serverInfo: info, request, response }));
       if (result !== undefined)
         sendEngineResponse(
           response,
           result,
           versionError === undefined
             ? sendOptions
-            : { ...sendOptions, facts: { ...info, experimental: undefined } },
+            : { ...sendOptions, serverInfo: { ...info, experimental: undefined } },
         );
     } else if (context.engine !== undefined) {
       const result = await handleEngineRequest(context, context.engine, {
@@ -150,7 +150,7 @@ async function handleEngineRequest(
 }
 
 interface AgentRequest extends EngineRequestTarget {
-  readonly facts: ApiServerInfo;
+  readonly serverInfo: ApiServerInfo;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
@@ -158,13 +158,13 @@ interface AgentRequest extends EngineRequestTarget {
 /** Handles a request in the agent. Returns `undefined` if the response has already been sent. */
 async function handleInAgent(
   context: EngineApiContext,
-  { request, response, facts: info, ...target }: AgentRequest,
+  { request, response, serverInfo: info, ...target }: AgentRequest,
 ): Promise<EngineResponse | undefined> {
   const { path, query } = target;
   const method = asGet(request.method ?? "GET");
   const version = target.version ?? info.version;
   if (path === "/events") {
-    await serveEvents(await withVisibleEvents(context), response, { query, facts: info });
+    await serveEvents(await withVisibleEvents(context), response, { query, serverInfo: info });
     return undefined;
   }
   if (isNetworkRequest(method, path))
@@ -177,7 +177,7 @@ async function handleInAgent(
       response,
     });
   if (isLogsRequest(method, path))
-    return serveLogs(context, response, { path, query, version, facts: info });
+    return serveLogs(context, response, { path, query, version, serverInfo: info });
   const systemRoute = SYSTEM_ROUTES[`${method} ${path}`];
   if (systemRoute !== undefined)
     return systemRoute(

@@ -11,7 +11,7 @@ export const leaveCommand: Command = {
       terminal.write(formatCommandHelp(leaveCommand));
       return failCommand(terminal, `Error found unexpected args: [${flags.rest.join(" ")}]`);
     }
-    return withApiClient({ flags, terminal, fault: "Error leaving" }, async (client) => {
+    return withApiClient({ flags, terminal, errorPrefix: "Error leaving" }, async (client) => {
       await client.ask("PUT", "/v1/agent/leave");
       terminal.print("Graceful leave complete");
       return 0;
@@ -24,7 +24,7 @@ export const reloadCommand: Command = {
   help: "Reloads an agent's configuration. This is equivalent to sending it SIGHUP.",
   api: CLIENT_FLAGS,
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Error reloading" }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: "Error reloading" }, async (client) => {
       await client.ask("PUT", "/v1/agent/reload");
       terminal.print("Configuration reload triggered");
       return 0;

@@ -93,7 +93,7 @@ export const autopilotGetConfigCommand: Command = {
   help: "Shows autopilot's settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: QUERY_ERROR_PREFIX }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: QUERY_ERROR_PREFIX }, async (client) => {
       const config = await client.json("GET", PATH, { query: client.readQuery });
       for (const { member, flag } of SETTINGS) {
         const value = isJsonObject(config) ? config[member] : undefined;
@@ -111,7 +111,7 @@ export const autopilotSetConfigCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: SETTINGS.map(({ flag }) => flag),
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: QUERY_ERROR_PREFIX }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: QUERY_ERROR_PREFIX }, async (client) => {
       const config = await client.json("GET", PATH);
       if (!isJsonObject(config))
         return failCommand(terminal, `${QUERY_ERROR_PREFIX}: not an object`);

@@ -10,7 +10,7 @@ export const catalogDatacenters: Command = {
   async run(flags, terminal) {
     if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArguments(flags, "0"));
     return withApiClient(
-      { flags, terminal, fault: "Error listing datacenters" },
+      { flags, terminal, errorPrefix: "Error listing datacenters" },
       async (client) => {
         const datacenters = await client.json("GET", "/v1/catalog/datacenters");
         for (const name of isJsonArray(datacenters) ? datacenters : [])

@@ -43,25 +43,30 @@ export const catalogNodes: Command = {
     const meta = parseNodeMetaFlag(flags, [...API, ...COMMAND_FLAGS], terminal);
     if (typeof meta === "number") return meta;
     const service = flags.string("service");
-    return withApiClient({ flags, terminal, fault: "Error listing nodes" }, async (client) => {
-      const query = {
-        ...client.readQuery,
-        near: flags.string("near") || undefined,
-        filter: flags.string("filter") || undefined,
-        "node-meta": meta,
-      };
-      const response = await client.json(
-        "GET",
-        service === "" ? "/v1/catalog/nodes" : `/v1/catalog/service/${encodeURIComponent(service)}`,
-        { query },
-      );
-      printNodes(
-        (isJsonArray(response) ? response : []).filter(isJsonObject),
-        flags.bool("detailed"),
-        terminal,
-      );
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error listing nodes" },
+      async (client) => {
+        const query = {
+          ...client.readQuery,
+          near: flags.string("near") || undefined,
+          filter: flags.string("filter") || undefined,
+          "node-meta": meta,
+        };
+        const response = await client.json(
+          "GET",
+          service === ""
+            ? "/v1/catalog/nodes"
+            : `/v1/catalog/service/${encodeURIComponent(service)}`,
+          { query },
+        );
+        printNodes(
+          (isJsonArray(response) ? response : []).filter(isJsonObject),
+          flags.bool("detailed"),
+          terminal,
+        );
+        return 0;
+      },
+    );
   },
 };
 

@@ -34,7 +34,7 @@ export const catalogServices: Command = {
       {
         flags,
         terminal,
-        fault: node === "" ? "Error listing services" : "Error listing services for node",
+        errorPrefix: node === "" ? "Error listing services" : "Error listing services for node",
       },
       async (client) => {
         const query = { ...client.readQuery, "node-meta": meta };

@@ -61,15 +61,18 @@ export const debugCommand: Command = {
       return failCommand(terminal, `==> debug: Too many arguments provided, expected 0`);
     const { realClock } = await import("../../lib/platform/index.ts");
     const output = flags.string("output", `consul-debug-${Math.trunc(realClock.wall() / 1_000)}`);
-    return withApiClient({ flags, terminal, fault: "==> Debugging failed" }, async (client) => {
-      try {
-        const { targets, agentVersion } = await prepareCapture(client, flags, output, terminal);
-        return await record(client, { flags, terminal, output, targets, agentVersion });
-      } catch (error) {
-        if (!(error instanceof CaptureValidationError)) throw error;
-        return failCommand(terminal, `==> Capture validation failed: ${error.message}`);
-      }
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "==> Debugging failed" },
+      async (client) => {
+        try {
+          const { targets, agentVersion } = await prepareCapture(client, flags, output, terminal);
+          return await record(client, { flags, terminal, output, targets, agentVersion });
+        } catch (error) {
+          if (!(error instanceof CaptureValidationError)) throw error;
+          return failCommand(terminal, `==> Capture validation failed: ${error.message}`);
+        }
+      },
+    );
   },
 };
 

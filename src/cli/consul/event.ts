@@ -27,7 +27,7 @@ export const eventCommand: Command = {
     if (flags.rest.length > 1)
       return failWithUsage(terminal, eventCommand, "Too many command line arguments.");
     return withApiClient(
-      { flags, terminal, fault: "Error querying Consul agent" },
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         await client.ask("GET", "/v1/agent/self");
         try {

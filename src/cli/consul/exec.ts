@@ -67,7 +67,7 @@ Exits with 2 if the command failed on a node, or a node that accepted it did not
     const job = await buildJob(flags, terminal);
     if (typeof job === "number") return job;
     return withApiClient(
-      { flags, terminal, fault: "Error querying Consul agent" },
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         const self = await client.json("GET", "/v1/agent/self");
         return new ExecRun(client, { flags, terminal, job, self: parseAgentIdentity(self) }).run();

@@ -16,11 +16,14 @@ export const forceLeaveCommand: Command = {
         forceLeaveCommand,
         "A single node name must be specified to force leave.",
       );
-    return withApiClient({ flags, terminal, fault: "Error force leaving" }, async (client) => {
-      await client.ask("PUT", `/v1/agent/force-leave/${encodeURIComponent(name)}`, {
-        query: flags.bool("prune") ? { prune: 1 } : {},
-      });
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error force leaving" },
+      async (client) => {
+        await client.ask("PUT", `/v1/agent/force-leave/${encodeURIComponent(name)}`, {
+          query: flags.bool("prune") ? { prune: 1 } : {},
+        });
+        return 0;
+      },
+    );
   },
 };

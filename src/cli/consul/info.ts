@@ -8,7 +8,7 @@ export const infoCommand: Command = {
   help: "Shows statistics for a running agent.",
   api: CLIENT_FLAGS,
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Error querying agent" }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: "Error querying agent" }, async (client) => {
       const self = await client.json("GET", "/v1/agent/self");
       const stats = isJsonObject(self) ? self["Stats"] : undefined;
       if (!isJsonObject(stats)) {

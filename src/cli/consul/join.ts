@@ -21,7 +21,7 @@ export const joinCommand: Command = {
         joinCommand,
         "At least one address to join must be specified.",
       );
-    return withApiClient({ flags, terminal, fault: "Error joining" }, async (client) => {
+    return withApiClient({ flags, terminal, errorPrefix: "Error joining" }, async (client) => {
       let joined = 0;
       for (const address of flags.rest) {
         try {

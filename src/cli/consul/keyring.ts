@@ -96,7 +96,7 @@ export const keyringCommand: Command = {
         "Error validating local-only: local-only can only be set for list requests",
       );
     terminal.print(`==> ${action.progressMessage}`);
-    return withApiClient({ flags, terminal, fault: "error" }, async (client) => {
+    return withApiClient({ flags, terminal, errorPrefix: "error" }, async (client) => {
       try {
         const pools = await perform(client, action, { flags, terminal });
         if (action.outputField !== undefined)

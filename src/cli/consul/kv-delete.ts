@@ -33,7 +33,7 @@ export const kvDelete: Command = {
       : cas
         ? `Error! Did not delete key ${key}`
         : `Error deleting key ${key}`;
-    return withApiClient({ flags, terminal, fault: error }, async (client) => {
+    return withApiClient({ flags, terminal, errorPrefix: error }, async (client) => {
       const done = await new KvClient(client).delete(key, {
         recurse,
         ...(cas ? { cas: index } : {}),

@@ -13,7 +13,7 @@ export const kvExport: Command = {
     if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
     const prefix = (flags.rest[0] ?? "").replace(/^\//, "");
     return withApiClient(
-      { flags, terminal, fault: "Error querying Consul agent" },
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         const { value } = await new KvClient(client).list(prefix);
         const entries = value.map((pair) => ({

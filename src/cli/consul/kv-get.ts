@@ -37,7 +37,7 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !many) return failCommand(terminal, "Error! Missing KEY argument");
     return withApiClient(
-      { flags, terminal, fault: "Error querying Consul agent" },
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         const kv = new KvClient(client);
         if (flags.bool("keys")) {

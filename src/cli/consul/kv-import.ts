@@ -48,7 +48,7 @@ export const kvImport: Command = {
       throw error;
     }
     return withApiClient(
-      { flags, terminal, fault: "Error! Failed writing data" },
+      { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
         const kv = new KvClient(client);
         for (const { key, flags: kvFlags, value } of entries) {

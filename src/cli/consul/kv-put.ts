@@ -51,7 +51,7 @@ export const kvPut: Command = {
       throw error;
     }
     return withApiClient(
-      { flags, terminal, fault: "Error! Failed writing data" },
+      { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
         const written = await new KvClient(client).put(key, value, buildPutQuery(flags));
         return report(key, written, flags, terminal);

@@ -70,7 +70,7 @@ gets SIGTERM, and SIGKILL if it still runs five seconds later.
     const error = validateFlags(flags);
     if (error !== undefined) return failCommand(terminal, error);
     return withApiClient(
-      { flags, terminal, fault: "Error querying Consul agent" },
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         await client.ask("GET", "/v1/agent/self");
         return new LockRun(client, flags, terminal).run();

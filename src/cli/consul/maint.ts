@@ -36,10 +36,12 @@ export const maintCommand: Command = {
       return failCommand(terminal, "Reason may only be provided with -enable");
     if (!enable && !disable && flags.string("service") !== "")
       return failCommand(terminal, "Service requires either -enable or -disable");
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, (client) =>
-      enable || disable
-        ? setMaintenance(client, flags, terminal)
-        : listMaintenance(client, terminal),
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
+      (client) =>
+        enable || disable
+          ? setMaintenance(client, flags, terminal)
+          : listMaintenance(client, terminal),
     );
   },
 };

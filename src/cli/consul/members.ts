@@ -46,19 +46,22 @@ export const membersCommand: Command = {
         ),
       );
     const segment = flags.string("segment", ALL_SEGMENTS);
-    return withApiClient({ flags, terminal, fault: "Error retrieving members" }, async (client) => {
-      const query = { segment, ...(flags.bool("wan") ? { wan: 1 } : {}) };
-      const response = await client.json("GET", "/v1/agent/members", { query });
-      const all = (isJsonArray(response) ? response : []).flatMap((item) =>
-        isJsonObject(item) ? [parseMember(item, segment)] : [],
-      );
-      const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
-      if (found.length === 0) return NO_MATCH;
-      terminal.print(
-        flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),
-      );
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error retrieving members" },
+      async (client) => {
+        const query = { segment, ...(flags.bool("wan") ? { wan: 1 } : {}) };
+        const response = await client.json("GET", "/v1/agent/members", { query });
+        const all = (isJsonArray(response) ? response : []).flatMap((item) =>
+          isJsonObject(item) ? [parseMember(item, segment)] : [],
+        );
+        const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
+        if (found.length === 0) return NO_MATCH;
+        terminal.print(
+          flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),
+        );
+        return 0;
+      },
+    );
   },
 };
 

@@ -17,7 +17,7 @@ export const monitorCommand: Command = {
     },
   ],
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Error starting monitor" }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: "Error starting monitor" }, async (client) => {
       const stop = new AbortController();
       using _ = terminal.onInterrupt(() => stop.abort());
       const query = {

@@ -21,17 +21,20 @@ export const removePeerCommand: Command = {
       );
     if (address !== "" && id !== "")
       return failCommand(terminal, "Error removing peer: cannot give both an address and id");
-    return withApiClient({ flags, terminal, fault: "Error removing peer" }, async (client) => {
-      await client.ask("DELETE", "/v1/operator/raft/peer", {
-        query: id === "" ? { address } : { id },
-      });
-      terminal.print(
-        id === ""
-          ? `Removed peer with address ${JSON.stringify(address)}`
-          : `Removed peer with id ${JSON.stringify(id)}`,
-      );
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error removing peer" },
+      async (client) => {
+        await client.ask("DELETE", "/v1/operator/raft/peer", {
+          query: id === "" ? { address } : { id },
+        });
+        terminal.print(
+          id === ""
+            ? `Removed peer with address ${JSON.stringify(address)}`
+            : `Removed peer with id ${JSON.stringify(id)}`,
+        );
+        return 0;
+      },
+    );
   },
 };
 
@@ -44,7 +47,7 @@ export const addPeerCommand: Command = {
     const address = flags.string("address", flags.rest[0] ?? "");
     if (address === "")
       return failCommand(terminal, "Error adding peer: the address of the server is required");
-    return withApiClient({ flags, terminal, fault: "Error adding peer" }, async (client) => {
+    return withApiClient({ flags, terminal, errorPrefix: "Error adding peer" }, async (client) => {
       const response = await client.json("PUT", "/v1/operator/kvorum/server", {
         query: { address },
       });
@@ -68,12 +71,15 @@ export const transferLeaderCommand: Command = {
     },
   ],
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Error transferring leadership" }, async (client) => {
-      const id = flags.string("id");
-      await client.ask("PUT", "/v1/operator/kvorum/transfer-leader", {
-        query: id === "" ? {} : { id },
-      });
-      terminal.print("Leadership transferred");
-      return 0;
-    }),
+    withApiClient(
+      { flags, terminal, errorPrefix: "Error transferring leadership" },
+      async (client) => {
+        const id = flags.string("id");
+        await client.ask("PUT", "/v1/operator/kvorum/transfer-leader", {
+          query: id === "" ? {} : { id },
+        });
+        terminal.print("Leadership transferred");
+        return 0;
+      },
+    ),
 };

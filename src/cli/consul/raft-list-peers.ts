@@ -10,7 +10,11 @@ export const listPeersCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: (flags, terminal) =>
     withApiClient(
-      { flags, terminal, fault: "Error getting peers: Failed to retrieve raft configuration" },
+      {
+        flags,
+        terminal,
+        errorPrefix: "Error getting peers: Failed to retrieve raft configuration",
+      },
       async (client) => {
         const response = await client.json("GET", "/v1/operator/raft/configuration", {
           query: client.readQuery,

@@ -22,7 +22,7 @@ export const rttCommand: Command = {
         "Node names must be specified as <node name>.<datacenter> with -wan",
       );
     return withApiClient(
-      { flags, terminal, fault: "Unable to look up agent info" },
+      { flags, terminal, errorPrefix: "Unable to look up agent info" },
       async (client) => {
         const other = second ?? getLocalNodeName(await client.json("GET", "/v1/agent/self"), wan);
         try {

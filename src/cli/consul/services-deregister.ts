@@ -21,7 +21,7 @@ export const servicesDeregisterCommand: Command = {
     const services = id === "" ? await loadServiceDefinitions(flags.rest, terminal) : [{ ID: id }];
     if (typeof services === "number") return services;
     return withApiClient(
-      { flags, terminal, fault: "Error deregistering service" },
+      { flags, terminal, errorPrefix: "Error deregistering service" },
       async (client) => {
         for (const service of services) {
           const name = getDefinitionField(service, "name");

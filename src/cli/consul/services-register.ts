@@ -54,7 +54,7 @@ until "kvorum services deregister".
       : await loadServiceDefinitions(flags.rest, terminal);
     if (typeof services === "number") return services;
     return withApiClient(
-      { flags, terminal, fault: "Error registering service" },
+      { flags, terminal, errorPrefix: "Error registering service" },
       async (client) => {
         for (const service of services) {
           const name = getDefinitionField(service, "name");

@@ -17,7 +17,7 @@ export const snapshotSave: Command = {
   async run(flags, terminal) {
     const path = getFileArgument(flags);
     if (typeof path === "object") return failCommand(terminal, path.error);
-    return withApiClient({ flags, terminal, fault: "Error saving snapshot" }, (client) =>
+    return withApiClient({ flags, terminal, errorPrefix: "Error saving snapshot" }, (client) =>
       save(client, path, terminal),
     );
   },
@@ -75,11 +75,14 @@ export const snapshotRestore: Command = {
         `Error opening snapshot file: ${toFileError(error, "open", path).message}`,
       );
     }
-    return withApiClient({ flags, terminal, fault: "Error restoring snapshot" }, async (client) => {
-      await client.ask("PUT", "/v1/snapshot", { body: createReadStream(path) });
-      terminal.print("Restored snapshot");
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error restoring snapshot" },
+      async (client) => {
+        await client.ask("PUT", "/v1/snapshot", { body: createReadStream(path) });
+        terminal.print("Restored snapshot");
+        return 0;
+      },
+    );
   },
 };
 

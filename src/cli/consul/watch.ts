@@ -74,7 +74,7 @@ current state once.
     const plan = buildWatchPlan(flags);
     if (typeof plan === "string") return failCommand(terminal, plan);
     return withApiClient(
-      { flags, terminal, fault: "Error querying Consul agent" },
+      { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         await client.ask("GET", "/v1/agent/self");
         const stop = new AbortController();

@@ -23,7 +23,7 @@ export interface DockerCommand {
   readonly help: string;
   readonly flags: readonly DockerFlag[];
   /** Minimum number of positional arguments. The maximum is optional. */
-  readonly least: number;
+  readonly minArgs: number;
   readonly most?: number;
   /**
    * Whether the arguments are a command with its own flags. If so, flag parsing stops at the first
@@ -132,14 +132,17 @@ function firstLine(text: string): string {
   return text.split("\n")[0] ?? "";
 }
 
-function validateArgumentCount({ least, most }: DockerCommand, count: number): string | undefined {
-  if (count >= least && (most === undefined || count <= most)) return undefined;
+function validateArgumentCount(
+  { minArgs, most }: DockerCommand,
+  count: number,
+): string | undefined {
+  if (count >= minArgs && (most === undefined || count <= most)) return undefined;
   const formatCount = (number: number): string => `${number} argument${number === 1 ? "" : "s"}`;
-  if (least === most)
-    return least === 0 ? "accepts no arguments" : `requires exactly ${formatCount(least)}`;
-  if (count < least)
+  if (minArgs === most)
+    return minArgs === 0 ? "accepts no arguments" : `requires exactly ${formatCount(minArgs)}`;
+  if (count < minArgs)
     return most === undefined
-      ? `requires at least ${formatCount(least)}`
-      : `requires at least ${least} and at most ${formatCount(most)}`;
+      ? `requires at least ${formatCount(minArgs)}`
+      : `requires at least ${minArgs} and at most ${formatCount(most)}`;
   return `requires at most ${formatCount(most ?? 0)}`;
 }

@@ -25,7 +25,7 @@ export const initCommand: DockerCommand = {
       help: "Data directory to use if no agent is running (default ./kvorum-data)",
     },
   ],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const accessToken = randomUUID();

@@ -46,7 +46,7 @@ export const networkCreate: DockerCommand = {
       help: "Subnet in CIDR format that represents a network segment",
     },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run({ flags, args, api, terminal }) {
     const created = await api.request("POST", "/networks/create", {
@@ -85,7 +85,7 @@ export const networkList: DockerCommand = {
   usage: "network ls [OPTIONS]",
   help: "List networks of the cluster",
   flags: [...LIST_FLAGS, { name: "no-trunc", kind: "bool", help: "Do not truncate the output" }],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { api, flags } = call;

@@ -28,7 +28,7 @@ export const nodeList: DockerCommand = {
   usage: "node ls [OPTIONS]",
   help: "List nodes in the swarm",
   flags: LIST_FLAGS,
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const nodes = await call.api.list("/nodes", {
@@ -101,7 +101,7 @@ export const nodePs: DockerCommand = {
   usage: "node ps [OPTIONS] [NODE...]",
   help: "List tasks running on one or more nodes, defaults to current node",
   flags: TASK_LIST_FLAGS,
-  least: 0,
+  minArgs: 0,
   async run(call) {
     const nodes = await Promise.all(
       (call.args.length === 0 ? ["self"] : call.args).map(async (nameOrId) =>
@@ -143,7 +143,7 @@ export const nodeUpdate: DockerCommand = {
     { name: "label-rm", kind: "strings", help: "Remove a node label if exists" },
     { name: "role", kind: "string", help: 'Role of the node ("worker"|"manager")' },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const { flags, terminal } = call;
@@ -193,7 +193,7 @@ function roleCommand(
     usage: `node ${verb} NODE [NODE...]`,
     help,
     flags: [],
-    least: 1,
+    minArgs: 1,
     async run(call) {
       for (const nameOrId of call.args) {
         const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);

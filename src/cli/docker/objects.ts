@@ -97,7 +97,7 @@ export function createRemoveCommand(
         ? "Remove one or more nodes from the swarm"
         : `Remove one or more ${kind.name}s`,
     flags,
-    least: 1,
+    minArgs: 1,
     run: (call) =>
       runForEachArgument(call, async (nameOrId) => {
         await withNotFoundError(kind, nameOrId, () =>
@@ -146,7 +146,7 @@ export function createInspectCommand({
             } as const,
           ]),
     ],
-    least: 1,
+    minArgs: 1,
     async run(call) {
       const { args, flags, terminal } = call;
       const isPretty = flags.bool("pretty") || flags.string("format") === "pretty";

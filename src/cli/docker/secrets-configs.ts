@@ -46,7 +46,7 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
       },
       { name: "template-driver", kind: "string", help: "Template driver" },
     ],
-    least: isSecret ? 1 : 2,
+    minArgs: isSecret ? 1 : 2,
     most: 2,
     async run({ flags, args, api, terminal }) {
       const [name = "", file = ""] = args;
@@ -100,7 +100,7 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
     usage: `${kind} ls [OPTIONS]`,
     help: `List ${kind}s`,
     flags: LIST_FLAGS,
-    least: 0,
+    minArgs: 0,
     most: 0,
     async run(call) {
       const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");

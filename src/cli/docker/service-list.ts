@@ -19,7 +19,7 @@ export const serviceList: DockerCommand = {
   usage: "service ls [OPTIONS]",
   help: "List services",
   flags: LIST_FLAGS,
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     printList(

@@ -34,7 +34,7 @@ export const serviceLogs: DockerCommand = {
     { name: "timestamps", short: "t", kind: "bool", help: "Show timestamps" },
   ],
   hasRawOutput: true,
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const { args, api, flags, terminal } = call;

@@ -9,7 +9,7 @@ export const servicePs: DockerCommand = {
   usage: "service ps [OPTIONS] SERVICE [SERVICE...]",
   help: "List the tasks of one or more services",
   flags: TASK_LIST_FLAGS,
-  least: 1,
+  minArgs: 1,
   async run(call) {
     const { args, api, flags, terminal } = call;
     const found: JsonObject[] = [];

@@ -20,7 +20,7 @@ the old task keeps running there until the node reconnects.
       help: "Bind the replica to this node instead of letting the scheduler choose",
     },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run({ args: [name = ""], api, flags, terminal }) {
     const [, service = name, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];

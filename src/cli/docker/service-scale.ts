@@ -17,7 +17,7 @@ export const serviceScale: DockerCommand = {
       help: "Exit immediately instead of waiting for the service to converge",
     },
   ],
-  least: 1,
+  minArgs: 1,
   async run(call) {
     const { args, flags, api, terminal } = call;
     const malformed = args.find((arg) => !/^[^=]+=/.test(arg));
@@ -32,7 +32,7 @@ export const serviceScale: DockerCommand = {
     for (const arg of args) {
       const [name = "", replicas = ""] = arg.split(/=(.*)/s);
       const result = await scale(call, name, replicas);
-      if ("fault" in result) errors.push(`${name}: ${result.fault}`);
+      if ("failure" in result) errors.push(`${name}: ${result.failure}`);
       else {
         terminal.print(`${name} scaled to ${replicas}`);
         scaled.push(result.id);
@@ -51,10 +51,10 @@ async function scale(
   call: DockerCommandContext,
   name: string,
   replicas: string,
-): Promise<{ readonly id: string } | { readonly fault: string }> {
+): Promise<{ readonly id: string } | { readonly failure: string }> {
   if (!/^\d+$/.test(replicas))
     return {
-      fault: `invalid replicas value ${replicas}: strconv.ParseUint: parsing ${goQuote(replicas)}: invalid syntax`,
+      failure: `invalid replicas value ${replicas}: strconv.ParseUint: parsing ${goQuote(replicas)}: invalid syntax`,
     };
   try {
     const service = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
@@ -65,7 +65,7 @@ async function scale(
       ReplicatedJob: "Mode.ReplicatedJob.TotalCompletions",
     }[mode];
     if (path === undefined)
-      return { fault: "scale can only be used with replicated or replicated-job mode" };
+      return { failure: "scale can only be used with replicated or replicated-job mode" };
     const id = getStringAt(service, "ID");
     await call.api.request("POST", `/services/${id}/update`, {
       query: { version: getNumberAt(service, "Version.Index") },
@@ -73,7 +73,7 @@ async function scale(
     });
     return { id };
   } catch (error) {
-    if (error instanceof EngineResponseError) return { fault: error.displayMessage };
+    if (error instanceof EngineResponseError) return { failure: error.displayMessage };
     throw error;
   }
 }

@@ -15,7 +15,7 @@ export const serviceUpdate: DockerCommand = {
   usage: "service update [OPTIONS] SERVICE",
   help: "Update a service",
   flags: SERVICE_UPDATE_FLAGS,
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const { flags, args, api, terminal } = call;
@@ -62,7 +62,7 @@ The cluster keeps the last ten versions:
       help: "Version to roll back to; the replica count is not changed",
     },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const [name = ""] = call.args;

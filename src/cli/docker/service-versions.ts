@@ -11,7 +11,7 @@ export const serviceVersions: DockerCommand = {
   usage: "service versions SERVICE",
   help: "List the versions that a service can be rolled back to, newest first",
   flags: [],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run({ args: [name = ""], api, terminal }) {
     const versions = await api.list(`/services/${encodeURIComponent(name)}/versions`);
@@ -39,7 +39,7 @@ export const servicePromote: DockerCommand = {
   usage: "service promote [OPTIONS] SERVICE",
   help: "Resume an update that is paused after its canaries, and update the remaining tasks",
   flags: SERVICE_UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const { args, api, terminal, flags } = call;
@@ -63,7 +63,7 @@ export const serviceRebalance: DockerCommand = {
   flags: [
     { name: "dry-run", kind: "bool", help: "Show which tasks would move without moving them" },
   ],
-  least: 0,
+  minArgs: 0,
   async run({ args, api, terminal, flags }) {
     const isDryRun = flags.bool("dry-run");
     const plan = await api.request(isDryRun ? "GET" : "POST", "/swarm/rebalance", {

@@ -29,7 +29,7 @@ export const stackDeploy: DockerCommand = {
     },
     REGISTRY_AUTH_FLAG,
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const [name = ""] = call.args;
@@ -48,7 +48,7 @@ export const stackConfig: DockerCommand = {
   usage: "stack config [OPTIONS]",
   help: "Outputs the final config file, after doing merges and interpolations",
   flags: [FILES],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { compose } = await loadComposeFiles(call);

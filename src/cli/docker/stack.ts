@@ -25,7 +25,7 @@ export const stackList: DockerCommand = {
   usage: "stack ls [OPTIONS]",
   help: "List stacks",
   flags: LIST_FLAGS.filter(({ name }) => name === "format"),
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const counts = new Map<string, number>();
@@ -47,7 +47,7 @@ export const stackServices: DockerCommand = {
   usage: "stack services [OPTIONS] STACK",
   help: "List the services in the stack",
   flags: LIST_FLAGS,
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const [stack = ""] = call.args;
@@ -67,7 +67,7 @@ export const stackPs: DockerCommand = {
   usage: "stack ps [OPTIONS] STACK",
   help: "List the tasks in the stack",
   flags: TASK_LIST_FLAGS,
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const [stack = ""] = call.args;
@@ -89,7 +89,7 @@ export const stackRemove: DockerCommand = {
   usage: "stack rm [OPTIONS] STACK [STACK...]",
   help: "Remove one or more stacks",
   flags: [],
-  least: 1,
+  minArgs: 1,
   async run(call) {
     const failed: string[] = [];
     for (const stack of call.args) {

@@ -95,7 +95,7 @@ export const swarmInit: DockerCommand = {
       help: "Force create a new cluster from current state",
     },
   ],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { flags, api, terminal } = call;
@@ -138,7 +138,7 @@ export const swarmJoin: DockerCommand = {
       help: "Token for entry into the swarm, @FILE, or - for standard input",
     },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const { flags, api, args, terminal } = call;
@@ -166,7 +166,7 @@ export const swarmLeave: DockerCommand = {
       help: "Force this node to leave the swarm, ignoring warnings",
     },
   ],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     await changeMembership(call, "/swarm/leave", {
@@ -184,7 +184,7 @@ export const swarmJoinToken: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Only display token" },
     { name: "rotate", kind: "bool", help: "Rotate join token" },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run(call) {
     const { flags, args, api, terminal } = call;
@@ -223,7 +223,7 @@ export const swarmUpdate: DockerCommand = {
       help: "Let only root and the agent's user on a manager administer the swarm (true|false)",
     },
   ],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { flags, api, terminal } = call;
@@ -267,7 +267,7 @@ export const swarmCa: DockerCommand = {
       help: "Rotate the swarm CA, which also changes the join tokens",
     },
   ],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { flags, api, terminal } = call;
@@ -300,7 +300,7 @@ export const swarmUnlockKey: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Only display token" },
     { name: "rotate", kind: "bool", help: "Rotate unlock key" },
   ],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { flags, api, terminal } = call;
@@ -335,7 +335,7 @@ export const swarmUnlock: DockerCommand = {
   usage: "swarm unlock",
   help: "Unlock swarm",
   flags: [],
-  least: 0,
+  minArgs: 0,
   most: 0,
   async run(call) {
     const { api, terminal } = call;

@@ -23,7 +23,7 @@ export const whyCommand: DockerCommand = {
       value: "service|task|node",
     },
   ],
-  least: 1,
+  minArgs: 1,
   most: 1,
   async run({ args: [name = ""], api, flags, terminal }) {
     const kind = flags.string("kind");

@@ -45,7 +45,7 @@ export class KeyManager implements KeyringOperations {
   ): Promise<KeyQueryResult> {
     const nodes = this.#engine.gossip.aliveCount;
     const payload = encodeSerf({ kind: "key-request", key: key ?? new Uint8Array() });
-    const counted = { answers: 0, errors: 0 };
+    const counted = { responseCount: 0, errors: 0 };
     const [messages, keys, primaryKeys] = [
       new Map<string, string>(),
       new Map<string, number>(),
@@ -55,13 +55,13 @@ export class KeyManager implements KeyringOperations {
     for await (const { from, ack, payload: answered } of run) {
       if (ack) continue;
       const response = decodeKeyResponse(answered);
-      counted.answers++;
+      counted.responseCount++;
       if (!response.result) counted.errors++;
       if (!response.result || response.message !== "") messages.set(from, response.message);
       for (const each of response.keys ?? []) keys.set(each, (keys.get(each) ?? 0) + 1);
       if (response.result && response.primaryKey !== "")
         primaryKeys.set(response.primaryKey, (primaryKeys.get(response.primaryKey) ?? 0) + 1);
-      if (counted.answers >= nodes) break;
+      if (counted.responseCount >= nodes) break;
     }
     return { nodes, ...counted, messages, keys, primaryKeys };
   }

@@ -187,7 +187,7 @@ export interface RunningQuery extends AsyncIterable<PoolQueryResponse>, Disposab
 export interface KeyQueryResult {
   /** Number of live members when the query was sent, including this node. */
   readonly nodes: number;
-  readonly answers: number;
+  readonly responseCount: number;
   readonly errors: number;
   /** Error and truncation messages, by member name. */
   readonly messages: ReadonlyMap<string, string>;

@@ -56,7 +56,7 @@ export async function createBootstrapMembership(
     random,
   } = request;
   const ca = await createCa("swarm-ca", now);
-  const lifeMs = certificateLifeMs(request.certificateExpiryNs);
+  const lifetimeMs = certificateLifeMs(request.certificateExpiryNs);
   const identity = secured
     ? await issueIdentity(ca, {
         agentId,
@@ -64,7 +64,7 @@ export async function createBootstrapMembership(
         clusterId: "swarm",
         datacenter,
         now,
-        lifeMs,
+        lifetimeMs,
       })
     : undefined;
   return {

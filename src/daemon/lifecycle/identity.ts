@@ -21,7 +21,7 @@ export interface IdentityRequest {
   readonly clusterId: string;
   readonly datacenter: string;
   readonly now: number;
-  readonly lifeMs: number;
+  readonly lifetimeMs: number;
 }
 
 /**

@@ -197,7 +197,7 @@ async function issueListenerCredentials(
       "swarm-manager",
     ],
     now: platform.clock.wall(),
-    lifeMs: JOIN_CERTIFICATE_LIFETIME_DAYS * DAY_MS,
+    lifetimeMs: JOIN_CERTIFICATE_LIFETIME_DAYS * DAY_MS,
   });
   return { key, cert: certificate + authority.certificate };
 }

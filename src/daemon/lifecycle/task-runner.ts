@@ -41,7 +41,7 @@ export interface TaskRunnerOptions {
 /** The environment of the agent process. */
 export interface AgentEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly workingFolder: string;
+  readonly workingDirectory: string;
   /** The agent's user ID, which may have no passwd entry. */
   readonly userId: number;
   /** The agent's process ID. */
@@ -148,7 +148,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
         backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
-    folder: directory,
+    directory,
     spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });

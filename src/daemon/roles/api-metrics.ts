@@ -14,8 +14,8 @@ const COUNTED_METHODS: readonly (readonly [method: MethodName, name: string])[] 
 ];
 
 interface ApiCallMetrics {
-  readonly asked: Counter;
-  readonly answered: Counter;
+  readonly requests: Counter;
+  readonly successes: Counter;
   readonly failed: Counter;
 }
 
@@ -33,8 +33,8 @@ export class ApiMetricsBackend implements Backend {
       COUNTED_METHODS.map(([method, name]) => [
         method,
         {
-          asked: metrics.counter(`client.api.${name}`, `Requests for ${name} at this agent`),
-          answered: metrics.counter(
+          requests: metrics.counter(`client.api.${name}`, `Requests for ${name} at this agent`),
+          successes: metrics.counter(
             `client.api.success.${name}`,
             `Successful requests for ${name}`,
           ),
@@ -51,9 +51,9 @@ export class ApiMetricsBackend implements Backend {
   ): MaybeAsync<MethodResponse<M>> {
     const counters = this.#meters.get(method);
     if (counters === undefined) return this.#inner.call(method, request, onCancel);
-    counters.asked.add(1);
+    counters.requests.add(1);
     return observeOutcome(() => this.#inner.call(method, request, onCancel), {
-      done: () => counters.answered.add(1),
+      done: () => counters.successes.add(1),
       failed: () => counters.failed.add(1),
     });
   }

@@ -30,15 +30,15 @@ export interface AgentCertificateParams {
   readonly domain: string;
   /** Unix time in milliseconds. */
   readonly now: number;
-  readonly lifeMs: number;
+  readonly lifetimeMs: number;
 }
 
 /** Returns the cluster ID and lifetime to use for new certificates. */
 export function getIssuanceSettings({
   id,
   spec,
-}: ClusterRow): Pick<AgentCertificateParams, "clusterId" | "lifeMs"> {
-  return { clusterId: id, lifeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
+}: ClusterRow): Pick<AgentCertificateParams, "clusterId" | "lifetimeMs"> {
+  return { clusterId: id, lifetimeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
 }
 
 /**
@@ -52,14 +52,14 @@ export function buildIssueRequest({
   datacenter,
   domain,
   now,
-  lifeMs,
+  lifetimeMs,
 }: AgentCertificateParams): IssueRequest {
   const kind = role === "manager" ? "server" : "client";
   return {
     subject: { commonName: agentId, unit: `swarm-${role}`, organization: clusterId },
     addresses: [`${kind}.${datacenter}.${domain.replace(/\.$/, "")}`, "localhost", "127.0.0.1"],
     now,
-    lifeMs,
+    lifetimeMs,
   };
 }
 

@@ -45,7 +45,7 @@ export async function startAgentComponents(
   const { config, platform } = options;
   const { pools, tokens } = agent;
   const backends = await createAclBackends({ backend: agent.backend, tokens, config, platform });
-  const backend = backends.asked;
+  const backend = backends.api;
   const local = await startLocalAgent(agent, backends.own, options, scope);
   const agentApi = createAgentApi(agent, options, {
     local,

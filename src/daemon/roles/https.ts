@@ -52,7 +52,7 @@ export async function loadHttpsCredentials(
     cert,
     key,
     authorities,
-    clientsMustShow: tls.verifyIncoming,
+    requiresClientCertificate: tls.verifyIncoming,
     minVersion,
     ciphers,
     preferOurCiphers,

@@ -25,7 +25,7 @@ export interface IssueRequest {
   readonly addresses: readonly string[];
   /** Unix time in milliseconds. */
   readonly now: number;
-  readonly lifeMs: number;
+  readonly lifetimeMs: number;
 }
 
 /** The public information about a CA. */

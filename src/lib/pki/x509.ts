@@ -153,7 +153,7 @@ function importSigningKey(key: string): Promise<webcrypto.CryptoKey> {
 async function certify(
   ca: CertificateAuthority,
   publicKey: webcrypto.CryptoKey,
-  { subject, addresses, now, lifeMs }: IssueRequest,
+  { subject, addresses, now, lifetimeMs }: IssueRequest,
 ): Promise<string> {
   const issuer = new X509Certificate(ca.certificate);
   const signingKey = await importSigningKey(ca.key);
@@ -161,7 +161,7 @@ async function certify(
     subject: [{ O: [subject.organization] }, { OU: [subject.unit] }, { CN: [subject.commonName] }],
     issuer: issuer.subjectName,
     notBefore: new Date(now - CERTIFICATE_BACKDATE_MS),
-    notAfter: new Date(now + lifeMs),
+    notAfter: new Date(now + lifetimeMs),
     publicKey,
     signingKey,
     extensions: [

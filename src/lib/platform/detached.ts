@@ -46,11 +46,11 @@ export class RealDetachedProcesses implements DetachedProcesses {
   readonly #exitCodes = new Map<string, number>();
 
   async start(request: DetachedRequest): Promise<HeldProcess> {
-    const { command, env, workingFolder, directory } = request;
+    const { command, env, workingDirectory, directory } = request;
     const [name = "", ...args] = command;
     const path = await resolveExecutable(name, {
       path: env["PATH"] ?? DEFAULT_PATH,
-      directory: workingFolder,
+      directory: workingDirectory,
     });
     const launch = await buildLaunch(
       [env["PATH"] === undefined ? path : name, ...args],
@@ -65,7 +65,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
       supervisorArguments(resolve(directory), computeTaskMark(directory), launch.argv),
       {
         detached: true,
-        cwd: workingFolder,
+        cwd: workingDirectory,
         env: launch.env,
         stdio: ["pipe", "pipe", "ignore"],
       },
@@ -73,7 +73,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
     await once(child, "spawn").catch((error: unknown) => {
       throw new KvorumError(
         "internal",
-        `Cannot start a process in "${workingFolder}": ${getErrorMessage(error)}`,
+        `Cannot start a process in "${workingDirectory}": ${getErrorMessage(error)}`,
         { cause: error },
       );
     });

@@ -17,20 +17,20 @@ export async function requireInPath(program: string, path: string): Promise<void
   );
 }
 
-/** Returns the absolute path of a program as seen from `folder`. Rejects if it cannot be run. */
+/** Returns the absolute path of a program as seen from `directory`. Rejects if it cannot be run. */
 export async function resolveExecutable(
   program: string,
-  { path, directory: folder }: { readonly path: string; readonly directory: string },
+  { path, directory }: { readonly path: string; readonly directory: string },
 ): Promise<string> {
-  const isDirectory = await stat(folder).then(
+  const isDirectory = await stat(directory).then(
     (found) => found.isDirectory(),
     () => false,
   );
-  if (!isDirectory) throw new KvorumError("unavailable", `chdir ${folder}: no such directory`);
+  if (!isDirectory) throw new KvorumError("unavailable", `chdir ${directory}: no such directory`);
   if (!program.includes("/")) {
     for (const candidate of path
       .split(":")
-      .map((directory) => resolve(folder, directory, program))) {
+      .map((entry) => resolve(directory, entry, program))) {
       if ((await isExecutable(candidate)) && (await stat(candidate)).isFile()) return candidate;
     }
     throw new KvorumError(
@@ -38,7 +38,7 @@ export async function resolveExecutable(
       `exec: ${JSON.stringify(program)}: executable file not found in $PATH`,
     );
   }
-  const absolutePath = resolve(folder, program);
+  const absolutePath = resolve(directory, program);
   const found = await stat(absolutePath).catch(() => undefined);
   if (found === undefined)
     throw new KvorumError(

@@ -5,7 +5,7 @@ export type { TlsIdentity };
 
 /** The last bytes of an output stream, and the stream's total size. */
 export interface OutputTail {
-  readonly kept: Buffer;
+  readonly retained: Buffer;
   readonly totalBytes: number;
 }
 
@@ -34,7 +34,7 @@ export interface Accounts {
 
 /** The working directory, user and restrictions of a process. */
 export interface ProcessContext {
-  readonly workingFolder: string;
+  readonly workingDirectory: string;
   /** The user to run as, or `undefined` for the current user. */
   readonly user: Account | undefined;
   readonly restrictions?: ProcessRestrictions | undefined;

@@ -31,7 +31,9 @@ export class RealProcesses implements Processes {
     const { argv, env } = await prepareLaunch(request);
     const [program = "", ...args] = argv;
     const spawnOptions =
-      place === undefined ? { env: { ...process.env, ...env } } : { env, cwd: place.workingFolder };
+      place === undefined
+        ? { env: { ...process.env, ...env } }
+        : { env, cwd: place.workingDirectory };
     return new Promise((resolve, reject) => {
       const child = spawn(program, args, {
         detached: true,

@@ -22,19 +22,19 @@ server.on("error", () => process.exit(1)).listen({ path });`;
 export interface StandbyServerOptions {
   /** Path of a Unix socket that is not in use. */
   readonly path: string;
-  /** Response bodies by request path. All other paths return `otherwise`. */
-  readonly answers: Readonly<Record<string, string>>;
-  readonly otherwise: string;
+  /** Response bodies by request path. All other paths return `fallback`. */
+  readonly responses: Readonly<Record<string, string>>;
+  readonly fallback: string;
 }
 
 /**
  * Starts a small detached process that serves fixed HTTP responses after this process exits, until
  * `stopStandbyServer` is called.
  */
-export function startStandbyServer({ path, answers, otherwise }: StandbyServerOptions): void {
+export function startStandbyServer({ path, responses, fallback }: StandbyServerOptions): void {
   const child = spawn(
     process.execPath,
-    ["-e", SERVER_SCRIPT, path, JSON.stringify(answers), otherwise],
+    ["-e", SERVER_SCRIPT, path, JSON.stringify(responses), fallback],
     { detached: true, stdio: "ignore", cwd: "/", env: {} },
   );
   child.once("error", () => undefined); // Clients will get a connection error instead.

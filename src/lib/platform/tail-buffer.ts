@@ -29,6 +29,9 @@ export class TailBuffer {
 
   take(): OutputTail {
     const all = Buffer.concat(this.#chunks);
-    return { kept: all.subarray(Math.max(0, all.length - this.#limit)), totalBytes: this.#total };
+    return {
+      retained: all.subarray(Math.max(0, all.length - this.#limit)),
+      totalBytes: this.#total,
+    };
   }
 }

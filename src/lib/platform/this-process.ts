@@ -1,6 +1,6 @@
 export interface ProcessInfo {
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly workingFolder: string;
+  readonly workingDirectory: string;
   readonly userId: number;
   readonly processId: number;
 }
@@ -8,7 +8,7 @@ export interface ProcessInfo {
 export function getCurrentProcessInfo(): ProcessInfo {
   return {
     env: process.env,
-    workingFolder: getWorkingDirectory(),
+    workingDirectory: getWorkingDirectory(),
     userId: process.getuid?.() ?? 0,
     processId: process.pid,
   };

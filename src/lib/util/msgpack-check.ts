@@ -17,14 +17,14 @@ const PROTO = Buffer.from("__proto__");
  * use a decoder that is safe for `__proto__` keys.
  */
 export function checkMsgpack(bytes: Uint8Array): {
-  readonly fault: string | undefined;
+  readonly error: string | undefined;
   readonly hasProto: boolean;
 } {
   const scanner = new MsgpackScanner(bytes);
   const error =
     scanner.value(0) ??
     (scanner.at === bytes.length ? undefined : `${bytes.length - scanner.at} trailing bytes`);
-  return { fault: error, hasProto: scanner.hasProto };
+  return { error, hasProto: scanner.hasProto };
 }
 
 class MsgpackScanner {

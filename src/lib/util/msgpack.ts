@@ -54,8 +54,8 @@ function encodeWide(value: unknown): Buffer {
  * Binary values in the result are views into `bytes`. Throws `KvorumError` with code `corrupt`.
  */
 export function decodeMsgpack(bytes: Uint8Array): unknown {
-  const { fault, hasProto } = checkMsgpack(bytes);
-  if (fault !== undefined) throw new KvorumError("corrupt", `Cannot decode message: ${fault}`);
+  const { error, hasProto } = checkMsgpack(bytes);
+  if (error !== undefined) throw new KvorumError("corrupt", `Cannot decode message: ${error}`);
   try {
     return hasProto ? mapsToObjects(mapUnpackr.unpack(bytes)) : unpackr.unpack(bytes);
   } catch (cause) {

@@ -69,15 +69,15 @@ function describeClosedPorts(
   return endpoint.ports.flatMap(({ PublishedPort, Protocol = "tcp", PublishMode }) => {
     if (PublishMode === "host") return [];
     const closed = nodes
-      .map((node) => ({ node, fault: ports.getPortError(node.id, `${PublishedPort}/${Protocol}`) }))
-      .filter(({ fault }) => fault !== "");
+      .map((node) => ({ node, error: ports.getPortError(node.id, `${PublishedPort}/${Protocol}`) }))
+      .filter(({ error }) => error !== "");
     const [first] = closed;
     if (first === undefined) return [];
     const where =
       closed.length === 1
         ? getNodeHostname(first.node)
         : `${closed.length} nodes, such as ${getNodeHostname(first.node)}`;
-    return [`port ${PublishedPort} is closed on ${where}: ${first.fault}`];
+    return [`port ${PublishedPort} is closed on ${where}: ${first.error}`];
   });
 }
 
@@ -106,7 +106,7 @@ function explainRequestedPort({
     port,
     node,
     now: context.platform.clock.wall(),
-    fault: (published) => (node === undefined ? "" : ports.getPortError(node.id, published)),
+    getPortError: (published) => (node === undefined ? "" : ports.getPortError(node.id, published)),
   });
 }
 

@@ -36,7 +36,7 @@ export function allocateNetwork<
   row: R,
   networks: Pick<NetworkAllocator, "rows">,
   { cluster, nodes }: { readonly cluster: Pools; readonly nodes: SwarmView["nodes"] },
-): R | { readonly fault: string } | undefined {
+): R | { readonly error: string } | undefined {
   const { spec, ipam } = row;
   if (spec.Driver !== "overlay" || ipam.Config.length > 0) return undefined;
   const others = networks.rows().filter(({ id }) => id !== row.id);
@@ -66,14 +66,14 @@ export function allocateNetwork<
       config.Subnet === undefined || config.Subnet === "" ? nextFree() : parseSubnet(config.Subnet);
     if (subnet === undefined)
       return {
-        fault: `no /${cluster.subnetSize} is free in the cluster's address pools (${cluster.defaultAddressPools.join(", ")}): give it a subnet`,
+        error: `no /${cluster.subnetSize} is free in the cluster's address pools (${cluster.defaultAddressPools.join(", ")}): give it a subnet`,
       };
     const other = named.find(
       (one) => one.subnet !== undefined && subnetsOverlap(one.subnet, subnet),
     );
     if (other?.subnet !== undefined)
       return {
-        fault: `${config.Subnet} overlaps with ${formatSubnet(other.subnet)} of network ${other.name}`,
+        error: `${config.Subnet} overlaps with ${formatSubnet(other.subnet)} of network ${other.name}`,
       };
     taken.push(subnet);
     named.push({ subnet, name: spec.Name });
@@ -86,7 +86,7 @@ export function allocateNetwork<
   const requestedVxlanIds = spec.Options[VXLAN_OPTION];
   const error =
     requestedVxlanIds === undefined ? undefined : checkVxlanIds(requestedVxlanIds, others);
-  if (error !== undefined) return { fault: error };
+  if (error !== undefined) return { error };
   const vxlanId = requestedVxlanIds ?? String(findFreeVxlanId(others));
   return {
     ...row,

@@ -11,7 +11,7 @@ export type NodePredicate = (node: NodeRow) => boolean;
 export function compileConstraints(constraints: readonly string[] = []): NodePredicate {
   const tests = constraints.map((text): NodePredicate => {
     const constraint = parseConstraint(text);
-    return "fault" in constraint ? () => false : compileConstraint(constraint);
+    return "error" in constraint ? () => false : compileConstraint(constraint);
   });
   return (node) => tests.every((test) => test(node));
 }

@@ -10,15 +10,15 @@ const KEY = /^[a-z_][a-z0-9\-_.]+$/i;
 const VALUE = /^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i;
 const OPERATORS = ["==", "!="] as const;
 
-/** Parses a constraint. If it is invalid, `fault` holds Docker's error message. */
-export function parseConstraint(text: string): Constraint | { readonly fault: string } {
+/** Parses a constraint. If it is invalid, `error` holds Docker's error message. */
+export function parseConstraint(text: string): Constraint | { readonly error: string } {
   const operator = OPERATORS.find((known) => text.includes(known));
   if (operator === undefined)
-    return { fault: `constraint expected one operator from ${OPERATORS.join(", ")}` };
+    return { error: `constraint expected one operator from ${OPERATORS.join(", ")}` };
   const at = text.indexOf(operator);
   const key = text.slice(0, at).trim();
   const value = text.slice(at + operator.length).trim();
-  if (!KEY.test(key)) return { fault: `key '${key}' is invalid` };
-  if (!VALUE.test(value)) return { fault: `value '${value}' is invalid` };
+  if (!KEY.test(key)) return { error: `key '${key}' is invalid` };
+  if (!VALUE.test(value)) return { error: `value '${value}' is invalid` };
   return { key, equal: operator === "==", value };
 }

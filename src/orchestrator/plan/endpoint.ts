@@ -39,7 +39,7 @@ function allocateVirtualIp(
   networkId: string,
 ): ServiceEndpoint["virtualIps"] {
   const allocation = planState.networks.allocate(networkId);
-  if ("fault" in allocation) return [];
+  if ("error" in allocation) return [];
   const address = allocation.addresses.find((one) => !one.includes(":")) ?? allocation.addresses[0];
   planState.networks.mark(
     networkId,
@@ -103,13 +103,13 @@ function getAttachments(
 export function allocateTaskAddresses(
   draft: ServiceDraft,
   task: TaskRow,
-): TaskRow | { readonly fault: string; readonly full: boolean } {
+): TaskRow | { readonly error: string; readonly full: boolean } {
   const attachments = getAttachments(task.spec, draft.service);
   if (attachments.length === task.networks.length) return task;
   const networks: TaskNetwork[] = [];
   for (const { Target = "", Aliases = [], DriverOpts } of attachments) {
     const allocation = draft.planState.networks.allocate(Target);
-    if ("fault" in allocation) {
+    if ("error" in allocation) {
       for (const { networkId, addresses } of networks)
         draft.planState.networks.mark(networkId, addresses, false);
       return allocation;

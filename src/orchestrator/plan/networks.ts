@@ -6,13 +6,13 @@ interface Network {
   readonly row: NetworkRow;
   readonly pools: readonly AddressPool[];
   /** Why subnet allocation failed. */
-  readonly fault?: string;
+  readonly error?: string;
 }
 
 /** One address for each of the network's IP versions, or the reason why allocation failed. */
 export type AddressAllocation =
   | { readonly addresses: readonly string[] }
-  | { readonly fault: string; readonly full: boolean };
+  | { readonly error: string; readonly full: boolean };
 
 /**
  * Tracks the cluster's networks and their address allocations, including plans that are not written
@@ -53,7 +53,7 @@ export class NetworkAllocator {
   /** Records why a network's subnet allocation failed. */
   recordFailure(id: string, error: string): void {
     const network = this.#networks.get(id);
-    if (network !== undefined) this.#networks.set(id, { ...network, fault: error });
+    if (network !== undefined) this.#networks.set(id, { ...network, error });
   }
 
   /** Marks addresses in CIDR notation as used or free. */
@@ -74,13 +74,13 @@ export class NetworkAllocator {
   /** Allocates a free address for each of the network's IP versions. */
   allocate(networkId: string): AddressAllocation {
     const network = this.#networks.get(networkId);
-    if (network === undefined) return { fault: `network ${networkId} is gone`, full: false };
-    const { row, pools, fault: error } = network;
+    if (network === undefined) return { error: `network ${networkId} is gone`, full: false };
+    const { row, pools, error } = network;
     // On node-local networks, each engine assigns the addresses.
     if (row.spec.Driver !== "overlay" && row.ipam.Config.length === 0) return { addresses: [] };
     if (pools.length === 0)
       return {
-        fault: `network ${row.spec.Name} has no subnet${error === undefined ? "" : `: ${error}`}`,
+        error: `network ${row.spec.Name} has no subnet${error === undefined ? "" : `: ${error}`}`,
         full: false,
       };
     const addresses: string[] = [];
@@ -89,7 +89,7 @@ export class NetworkAllocator {
       if (address !== undefined) addresses.push(address);
       else {
         this.mark(networkId, addresses, false);
-        return { fault: `network ${row.spec.Name} has no free address`, full: true };
+        return { error: `network ${row.spec.Name} has no free address`, full: true };
       }
     }
     return { addresses };

@@ -121,13 +121,13 @@ function describeOutage(node: NodeRow | undefined): string {
  */
 function ensureAddresses(draft: ServiceDraft, task: TaskRow): TaskRow | undefined {
   const attached = allocateTaskAddresses(draft, task);
-  if (!("fault" in attached)) {
+  if (!("error" in attached)) {
     // Record the allocation so that the next task does not get the same addresses.
     if (attached !== task) draft.put(attached);
     return attached;
   }
-  const { fault, full } = attached;
-  if (task.status.error !== fault) {
+  const { error, full } = attached;
+  if (task.status.error !== error) {
     const { now, index } = draft.context;
     const reason = {
       kind: "pending",
@@ -138,7 +138,7 @@ function ensureAddresses(draft: ServiceDraft, task: TaskRow): TaskRow | undefine
     } as const;
     draft.put({
       ...task,
-      status: { ...task.status, error: fault },
+      status: { ...task.status, error },
       reason: full ? { ...reason, excluded: { addresses: 1 } } : reason,
     });
   }

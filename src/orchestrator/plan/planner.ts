@@ -175,8 +175,8 @@ export class Planner {
     return this.#planState.networks.rows().flatMap((row) => {
       const allocated = allocateNetwork(row, this.#planState.networks, { cluster, nodes });
       if (allocated === undefined) return [];
-      if ("fault" in allocated) {
-        this.#planState.networks.recordFailure(row.id, allocated.fault);
+      if ("error" in allocated) {
+        this.#planState.networks.recordFailure(row.id, allocated.error);
         return [];
       }
       this.#planState.networks.put(row.id, allocated);

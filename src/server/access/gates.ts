@@ -33,16 +33,16 @@ import {
 
 const OPEN = {};
 const operatorRead = {
-  enter: ({ authorizer: may }: AuthorizationContext) =>
-    requirePermission(may.allowsGlobal("operator", "read")),
+  enter: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal("operator", "read")),
 };
 const operatorWrite = {
-  enter: ({ authorizer: may }: AuthorizationContext) =>
-    requirePermission(may.allowsGlobal("operator", "write")),
+  enter: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal("operator", "write")),
 };
 const aclWrite = {
-  enter: ({ authorizer: may }: AuthorizationContext) =>
-    requirePermission(may.allowsGlobal("acl", "write")),
+  enter: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal("acl", "write")),
 };
 const sessionById = {
   enter: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
@@ -50,9 +50,9 @@ const sessionById = {
 };
 const listsKeys = {
   enter: (
-    { authorizer: may, needsKeyList }: AuthorizationContext,
+    { authorizer, needsKeyList }: AuthorizationContext,
     { prefix }: { readonly prefix: string },
-  ) => requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
+  ) => requirePermission(!needsKeyList || authorizer.allows("key", prefix, "list")),
 };
 
 /**
@@ -62,35 +62,37 @@ const listsKeys = {
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
   "KV.Get": {
-    enter: ({ authorizer: may }, { key }) => requirePermission(may.allows("key", key, "read")),
+    enter: ({ authorizer }, { key }) => requirePermission(authorizer.allows("key", key, "read")),
   },
   "KV.List": {
     ...listsKeys,
-    show: ({ authorizer: may }, entries) =>
-      filterVisible(entries, ({ key }) => may.allows("key", key, "read")),
+    show: ({ authorizer }, entries) =>
+      filterVisible(entries, ({ key }) => authorizer.allows("key", key, "read")),
   },
   "KV.Keys": {
     ...listsKeys,
-    show: ({ authorizer: may }, keys) =>
-      filterVisible(keys, (key) => may.allows("key", key, "read")),
+    show: ({ authorizer }, keys) =>
+      filterVisible(keys, (key) => authorizer.allows("key", key, "read")),
   },
   "Session.Create": {
-    enter: ({ authorizer: may }, { session }) =>
-      requirePermission(may.allows("session", session.node, "write")),
+    enter: ({ authorizer }, { session }) =>
+      requirePermission(authorizer.allows("session", session.node, "write")),
   },
   "Session.Destroy": sessionById,
   "Session.Renew": sessionById,
   "Session.Get": {
-    show: ({ authorizer: may }, session) =>
-      session !== undefined && may.allows("session", session.node, "read") ? session : undefined,
+    show: ({ authorizer }, session) =>
+      session !== undefined && authorizer.allows("session", session.node, "read")
+        ? session
+        : undefined,
   },
   "Session.List": {
-    show: ({ authorizer: may }, sessions) =>
-      filterVisible(sessions, ({ node }) => may.allows("session", node, "read")),
+    show: ({ authorizer }, sessions) =>
+      filterVisible(sessions, ({ node }) => authorizer.allows("session", node, "read")),
   },
   "Session.Node": {
-    show: ({ authorizer: may }, sessions) =>
-      filterVisible(sessions, ({ node }) => may.allows("session", node, "read")),
+    show: ({ authorizer }, sessions) =>
+      filterVisible(sessions, ({ node }) => authorizer.allows("session", node, "read")),
   },
   "Txn.Apply": { show: filterTxnResults },
   "Txn.Read": { show: filterTxnResults },
@@ -130,8 +132,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Internal.Services": { show: filterReadableInstances },
   "Coordinate.Update": {
-    enter: ({ authorizer: may }, { update }) =>
-      requirePermission(may.allows("node", update.node, "write")),
+    enter: ({ authorizer }, { update }) =>
+      requirePermission(authorizer.allows("node", update.node, "write")),
   },
   "Coordinate.ListNodes": {
     show: (requester, coordinates) =>
@@ -143,8 +145,11 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Coordinate.Datacenters": OPEN,
   "Event.Fire": { enter: checkEvent },
   "Operator.Keyring": {
-    enter: ({ authorizer: may }, { operation }) =>
-      checkKeyring(may.allowsGlobal("keyring", operation === "list" ? "read" : "write"), operation),
+    enter: ({ authorizer }, { operation }) =>
+      checkKeyring(
+        authorizer.allowsGlobal("keyring", operation === "list" ? "read" : "write"),
+        operation,
+      ),
   },
   "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
   "Query.Update": { enter: (requester, { query }) => checkQuery(requester, query, query.id) },
@@ -190,7 +195,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     enter: (requester, entry) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
   },
   "Acl.Read": {
-    enter: ({ authorizer: may }) => requirePermission(may.allowsGlobal("acl", "read")),
+    enter: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
     show: redactTokenSecrets,
   },
   "Acl.Self": OPEN, // a caller may read its own token
@@ -204,8 +209,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Logout": OPEN,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    enter: ({ authorizer: may }, { request }) =>
-      requirePermission(may.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write")),
+    enter: ({ authorizer }, { request }) =>
+      requirePermission(
+        authorizer.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write"),
+      ),
     show: redactJoinTokens,
   },
   "Swarm.Report": {
@@ -252,19 +259,19 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
 };
 
 /** Requires write access to the session's node. The handler deals with unknown sessions. */
-function checkSession({ authorizer: may, state }: AuthorizationContext, id: string): void {
+function checkSession({ authorizer, state }: AuthorizationContext, id: string): void {
   const session = state.sessions.get(id).value;
-  if (session !== undefined) requirePermission(may.allows("session", session.node, "write"));
+  if (session !== undefined) requirePermission(authorizer.allows("session", session.node, "write"));
 }
 
 function checkEvent(
-  { authorizer: may }: AuthorizationContext,
+  { authorizer }: AuthorizationContext,
   { name }: { readonly name: string },
 ): void {
-  if (name === LOGS_EVENT) return requirePermission(may.allowsGlobal("operator", "read"));
+  if (name === LOGS_EVENT) return requirePermission(authorizer.allowsGlobal("operator", "read"));
   const event = name.replace(USER_EVENT_PREFIX, "");
-  requirePermission(may.allows("event", event, "write"));
-  if (event === REMOTE_EXEC_EVENT) requirePermission(may.allowsGlobal("host", "write"));
+  requirePermission(authorizer.allows("event", event, "write"));
+  if (event === REMOTE_EXEC_EVENT) requirePermission(authorizer.allowsGlobal("host", "write"));
 }
 
 function checkKeyring(isAllowed: boolean, operation: string): void {
@@ -282,24 +289,24 @@ function checkKeyring(isAllowed: boolean, operation: string): void {
  * or template, knowing its ID is sufficient.
  */
 function checkQuery(
-  { authorizer: may, state }: AuthorizationContext,
+  { authorizer, state }: AuthorizationContext,
   query: Pick<PreparedQuery, "name" | "template"> | undefined,
   id = "",
 ): void {
   const before = id === "" ? undefined : state.queries.get(id).value;
   for (const each of [query, before]) {
     if (each !== undefined && (each.name !== "" || each.template.type !== ""))
-      requirePermission(may.allows("query", each.name, "write"));
+      requirePermission(authorizer.allows("query", each.name, "write"));
   }
 }
 
 /** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
 function checkTokenRenewal(
-  { authorizer: may, state }: AuthorizationContext,
+  { authorizer, state }: AuthorizationContext,
   { nodeId }: { readonly nodeId: string },
 ): void {
-  const token = state.acl.get("aclTokens", may.accessorId).value;
-  requirePermission(token?.swarmNode === nodeId || may.allowsGlobal("acl", "write"));
+  const token = state.acl.get("aclTokens", authorizer.accessorId).value;
+  requirePermission(token?.swarmNode === nodeId || authorizer.allowsGlobal("acl", "write"));
 }
 
 /**
@@ -324,12 +331,14 @@ function checkTaskOwner(
  * methods that do not verify that the node exists, so that a fake node ID cannot bypass the check.
  */
 function checkKnownNode(
-  { authorizer: may, state }: AuthorizationContext,
+  { authorizer, state }: AuthorizationContext,
   { nodeId }: { readonly nodeId: string },
 ): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
   requirePermission(
-    name === undefined ? may.allowsGlobal("operator", "write") : may.allows("node", name, "write"),
+    name === undefined
+      ? authorizer.allowsGlobal("operator", "write")
+      : authorizer.allows("node", name, "write"),
   );
 }
 
@@ -338,10 +347,10 @@ function checkKnownNode(
  * out that it was removed.
  */
 function checkSwarmNode(
-  { authorizer: may, state }: AuthorizationContext,
+  { authorizer, state }: AuthorizationContext,
   nodeId: string,
   access: "read" | "write",
 ): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
-  if (name !== undefined) requirePermission(may.allows("node", name, access));
+  if (name !== undefined) requirePermission(authorizer.allows("node", name, access));
 }

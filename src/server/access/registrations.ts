@@ -17,15 +17,16 @@ export function checkRegistration(
   requester: AuthorizationContext,
   { node, skipNodeUpdate, service, checks }: Registration,
 ): void {
-  const { authorizer: may } = requester;
+  const { authorizer } = requester;
   const existing = getRegisteredNode(requester, node.node);
   const getServiceName = (id: string): string | undefined =>
     existing?.services.find((instance) => instance.id === id)?.service;
   if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing.node, node)))
-    requirePermission(may.allows("node", node.node, "write"));
+    requirePermission(authorizer.allows("node", node.node, "write"));
   const requireServiceWrite = (name: string, id: string): void =>
     requirePermission(
-      may.allows("service", name, "write") || canRegisterTask(requester, node.node, { id, name }),
+      authorizer.allows("service", name, "write") ||
+        canRegisterTask(requester, node.node, { id, name }),
     );
   if (service !== undefined) {
     requireServiceWrite(service.service, service.id);
@@ -33,7 +34,7 @@ export function checkRegistration(
     if (before !== undefined) requireServiceWrite(before, service.id);
   }
   for (const { serviceId } of checks) {
-    if (serviceId === "") requirePermission(may.allows("node", node.node, "write"));
+    if (serviceId === "") requirePermission(authorizer.allows("node", node.node, "write"));
     else if (serviceId !== service?.id)
       requireServiceWrite(getServiceName(serviceId) ?? serviceId, serviceId);
   }
@@ -44,7 +45,7 @@ export function checkRegistration(
  * access to the node.
  */
 function canRegisterTask(
-  { authorizer: may, state }: AuthorizationContext,
+  { authorizer, state }: AuthorizationContext,
   node: string,
   { id, name }: { readonly id: string; readonly name: string },
 ): boolean {
@@ -53,7 +54,7 @@ function canRegisterTask(
   return (
     task?.serviceName === name &&
     nodes.get(task.nodeId)?.agentName === node &&
-    may.allows("node", node, "write")
+    authorizer.allows("node", node, "write")
   );
 }
 
@@ -69,15 +70,17 @@ export function checkDeregistration(
     checkId,
   }: { readonly node: string; readonly serviceId: string; readonly checkId: string },
 ): void {
-  const { authorizer: may, state } = requester;
-  if (may.allows("node", node, "write")) return;
+  const { authorizer, state } = requester;
+  if (authorizer.allows("node", node, "write")) return;
   const check =
     checkId === ""
       ? undefined
       : state.health.node(node).value.find((each) => each.checkId === checkId);
   const owner = serviceId === "" ? (check?.serviceId ?? "") : serviceId;
   const service = getRegisteredNode(requester, node)?.services.find(({ id }) => id === owner);
-  requirePermission(service !== undefined && may.allows("service", service.service, "write"));
+  requirePermission(
+    service !== undefined && authorizer.allows("service", service.service, "write"),
+  );
 }
 
 function hasNodeChanged(existing: CatalogNode, requested: Registration["node"]): boolean {

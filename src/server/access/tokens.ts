@@ -35,7 +35,7 @@ export const NO_ACCESS_CONTROL: ServerAclSettings = {
 
 interface ResolvedToken {
   readonly token: AclTokenRow | undefined;
-  readonly may: Authorizer;
+  readonly authorizer: Authorizer;
 }
 
 /**
@@ -64,7 +64,7 @@ export class TokenResolver {
    * is unknown or has expired.
    */
   authorizer(secret: string): Authorizer {
-    return this.#settings.enabled ? this.#resolve(secret).may : ALLOW_ALL;
+    return this.#settings.enabled ? this.#resolve(secret).authorizer : ALLOW_ALL;
   }
 
   /**
@@ -107,7 +107,7 @@ export class TokenResolver {
       token === undefined ? NO_GRANTS : resolveTokenGrants(this.#state, token, datacenter);
     const resolved = {
       token,
-      may: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }),
+      authorizer: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }),
     };
     this.#cache.set(secret, resolved);
     return resolved;

@@ -16,11 +16,11 @@ import { checkDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisible } from "./visible.ts";
 
 /** Authorizes one KV write. Throws `permission-denied`. */
-export function checkKvWrite({ authorizer: may }: AuthorizationContext, write: KvWrite): void {
+export function checkKvWrite({ authorizer }: AuthorizationContext, write: KvWrite): void {
   requirePermission(
     write.verb === "delete-tree"
-      ? may.allowsWriteUnder(write.prefix)
-      : may.allows("key", write.key, "write"),
+      ? authorizer.allowsWriteUnder(write.prefix)
+      : authorizer.allows("key", write.key, "write"),
   );
 }
 
@@ -52,14 +52,14 @@ export function filterTxnResults(
 }
 
 function checkOp(requester: AuthorizationContext, op: TxnOp): void {
-  const { authorizer: may } = requester;
+  const { authorizer } = requester;
   switch (op.kind) {
     case "kv":
       return isKvRead(op.op) ? checkKvRead(requester, op.op) : checkKvWrite(requester, op.op);
     case "node":
       return op.verb === "get"
         ? undefined
-        : requirePermission(may.allows("node", op.node.node, "write"));
+        : requirePermission(authorizer.allows("node", op.node.node, "write"));
     case "service":
       if (isDelete(op.verb))
         return checkDeregistration(requester, {
@@ -84,16 +84,16 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
 }
 
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
-function checkKvRead({ authorizer: may }: AuthorizationContext, read: KvRead): void {
+function checkKvRead({ authorizer }: AuthorizationContext, read: KvRead): void {
   if (read.verb === "get" || read.verb === "get-tree") return;
   requirePermission(
-    may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
+    authorizer.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
   );
 }
 
 /** Requires write access to the new service and to the instance that it replaces. */
 function checkServiceWrite(
-  { authorizer: may, state }: AuthorizationContext,
+  { authorizer, state }: AuthorizationContext,
   instance: Pick<ServiceInstance, "node" | "id" | "service">,
 ): void {
   const instanceId = (instance.id || instance.service).toLowerCase();
@@ -101,7 +101,7 @@ function checkServiceWrite(
     .nodeServices(instance.node)
     .value?.services.find(({ id }) => id.toLowerCase() === instanceId);
   for (const { service } of [instance, replaced ?? instance])
-    requirePermission(may.allows("service", service, "write"));
+    requirePermission(authorizer.allows("service", service, "write"));
 }
 
 /** Requires write access to the owner of the new check and of the check that it replaces. */
@@ -109,15 +109,15 @@ function checkCheckWrite(
   requester: AuthorizationContext,
   check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,
 ): void {
-  const { authorizer: may, state } = requester;
+  const { authorizer, state } = requester;
   const replaced = state.health
     .node(check.node)
     .value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
   for (const each of [check, replaced ?? check])
     requirePermission(
       each.serviceId === ""
-        ? may.allows("node", each.node, "write")
-        : may.allows("service", getCheckServiceName(requester, each), "write"),
+        ? authorizer.allows("node", each.node, "write")
+        : authorizer.allows("service", getCheckServiceName(requester, each), "write"),
     );
 }
 

@@ -20,12 +20,10 @@ export function filterVisible<T>(rows: readonly T[], isVisible: (row: T) => bool
   return rows.every(isVisible) ? rows : rows.filter(isVisible);
 }
 
-export const canReadNode = ({ authorizer: may }: AuthorizationContext, node: string): boolean =>
-  may.allows("node", node, "read");
-export const canReadService = (
-  { authorizer: may }: AuthorizationContext,
-  service: string,
-): boolean => service === "" || may.allows("service", service, "read");
+export const canReadNode = ({ authorizer }: AuthorizationContext, node: string): boolean =>
+  authorizer.allows("node", node, "read");
+export const canReadService = ({ authorizer }: AuthorizationContext, service: string): boolean =>
+  service === "" || authorizer.allows("service", service, "read");
 
 export function filterReadableNodes(
   requester: AuthorizationContext,
@@ -97,12 +95,13 @@ export function filterNodeDump(
  * with `acl:write`.
  */
 export function filterPreparedQuery(
-  { authorizer: may }: AuthorizationContext,
+  { authorizer }: AuthorizationContext,
   query: PreparedQuery,
 ): PreparedQuery | undefined {
-  const canManageAcls = may.allowsGlobal("acl", "write");
+  const canManageAcls = authorizer.allowsGlobal("acl", "write");
   const hasPrefix = query.name !== "" || query.template.type !== "";
-  if (!canManageAcls && !(hasPrefix && may.allows("query", query.name, "read"))) return undefined;
+  if (!canManageAcls && !(hasPrefix && authorizer.allows("query", query.name, "read")))
+    return undefined;
   return canManageAcls || query.token === "" ? query : { ...query, token: "<hidden>" };
 }
 
@@ -114,20 +113,21 @@ export function filterQueryResults(
   requester: AuthorizationContext,
   { query, instances }: ResolvedPreparedQuery,
 ): ResolvedPreparedQuery {
-  const may = query.token === "" ? requester.authorizer : requester.tokens.authorizer(query.token);
+  const authorizer =
+    query.token === "" ? requester.authorizer : requester.tokens.authorizer(query.token);
   return {
     query: { ...query, token: "" },
-    instances: filterReadableInstances({ ...requester, authorizer: may }, instances),
+    instances: filterReadableInstances({ ...requester, authorizer }, instances),
   };
 }
 
 /** Redacts token secrets unless the caller has `acl:write`. */
 export function redactTokenSecrets(
-  { authorizer: may }: AuthorizationContext,
+  { authorizer }: AuthorizationContext,
   found: AclQueryResult,
 ): AclQueryResult {
   const { aclTokens } = found.rows;
-  if (aclTokens === undefined || may.allowsGlobal("acl", "write")) return found;
+  if (aclTokens === undefined || authorizer.allowsGlobal("acl", "write")) return found;
   return {
     ...found,
     rows: { aclTokens: aclTokens.map((token) => ({ ...token, secretId: "<hidden>" })) },
@@ -139,13 +139,13 @@ export function redactTokenSecrets(
  * `host:write`, because a manager can run any program on any node.
  */
 export function redactJoinTokens(
-  { authorizer: may }: AuthorizationContext,
+  { authorizer }: AuthorizationContext,
   response: EngineResponse,
 ): EngineResponse {
   const { body } = response;
   if (typeof body !== "object" || body === null || !("JoinTokens" in body)) return response;
-  const isOperator = may.allowsGlobal("operator", "write");
-  if (isOperator && may.allowsGlobal("host", "write")) return response;
+  const isOperator = authorizer.allowsGlobal("operator", "write");
+  if (isOperator && authorizer.allowsGlobal("host", "write")) return response;
   const { Worker } = body.JoinTokens as { readonly Worker: string };
   return {
     ...response,

@@ -46,7 +46,7 @@ export async function fetchJson(
   if (response.body.totalBytes > MAX_RESPONSE_BYTES)
     throw failure(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
   try {
-    return parseJson(response.body.kept.toString());
+    return parseJson(response.body.retained.toString());
   } catch (error) {
     throw failure(`the response is not valid JSON: ${getErrorMessage(error)}`, error);
   }

@@ -23,7 +23,7 @@ export async function registerInCatalog(
             heeds: translateCutoffs(heeds, sentAt, clock.wall()),
           }),
         );
-  context.meters.catalogRegister.observe(clock.now() - startedAt);
+  context.metrics.catalogRegister.observe(clock.now() - startedAt);
   return written;
 }
 
@@ -42,5 +42,5 @@ export async function deregisterFromCatalog(
       ? propose(context, "catalog.deregister", target)
       : propose(context, "catalog.remove", { ...target, at: clock.wall() })),
   );
-  context.meters.catalogDeregister.observe(clock.now() - startedAt);
+  context.metrics.catalogDeregister.observe(clock.now() - startedAt);
 }

@@ -20,7 +20,7 @@ type PageRequest = MethodRequest<"Health.Instances">;
 
 interface Row {
   readonly instance: InstanceWithChecks;
-  readonly place: string;
+  readonly sortKey: string;
 }
 
 /**
@@ -46,13 +46,11 @@ export function createInstancePaginator(
   return ({ instances }) => {
     const rows = sortedRows(instances, request, filter);
     const found =
-      after === undefined
-        ? 0
-        : rows.findIndex(({ place: sortKey }) => sign * compare(sortKey, after) > 0);
+      after === undefined ? 0 : rows.findIndex(({ sortKey }) => sign * compare(sortKey, after) > 0);
     const from = found === -1 ? rows.length : found;
     const page = rows.slice(from, request.limit === 0 ? undefined : from + request.limit);
     const last = page.at(-1);
-    const next = last === undefined || last === rows.at(-1) ? "" : encodeCursor(last.place);
+    const next = last === undefined || last === rows.at(-1) ? "" : encodeCursor(last.sortKey);
     return { instances: page.map(({ instance }) => instance), total: rows.length, next };
   };
 }
@@ -77,10 +75,10 @@ function sortedRows(
   );
   const rows = (filter?.(wanted) ?? wanted).map((instance) => ({
     instance,
-    place: buildSortKey(instance, request),
+    sortKey: buildSortKey(instance, request),
   }));
   const sign = request.descending ? -1 : 1;
-  rows.sort((a, b) => sign * compare(a.place, b.place));
+  rows.sort((a, b) => sign * compare(a.sortKey, b.sortKey));
   lastSorted.set(instances, { selection, rows });
   return rows;
 }

@@ -38,7 +38,7 @@ export async function applyKv(
   const applied = await (write.verb === "lock"
     ? context.lockAttempts.run(write.key, attempt, wouldFail)
     : attempt());
-  context.meters.kvApply.observe(clock.now() - startedAt);
+  context.metrics.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return applied;
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
   // first.
@@ -75,7 +75,7 @@ export async function applyTxn(
   const response = await (removes
     ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() })
     : propose(context, "txn", { ops: normalized.ops }));
-  context.meters.txnApply.observe(clock.now() - startedAt);
+  context.metrics.txnApply.observe(clock.now() - startedAt);
   return response;
 }
 

@@ -54,10 +54,10 @@ export class PreparedQueryExecutor {
 
   /** Executes a prepared query. Rejects with `not-found` if it does not exist. */
   async execute(request: Request, onCancel: OnCancel): Promise<QueryExecution> {
-    const { meters, platform } = this.#context;
+    const { metrics, platform } = this.#context;
     const startedAt = platform.clock.now();
     const execution = await this.#execute(request, onCancel);
-    meters.queryExecute.observe(platform.clock.now() - startedAt);
+    metrics.queryExecute.observe(platform.clock.now() - startedAt);
     return execution;
   }
 

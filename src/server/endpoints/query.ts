@@ -37,12 +37,12 @@ export async function deleteQuery(
 }
 
 async function apply<T>(
-  { meters, platform: { clock } }: ServerContext,
+  { metrics, platform: { clock } }: ServerContext,
   write: () => Promise<Parameters<typeof unwrapOutcome<T>>[0]>,
 ): Promise<T> {
   const startedAt = clock.now();
   const value = unwrapOutcome(await write());
-  meters.queryApply.observe(clock.now() - startedAt);
+  metrics.queryApply.observe(clock.now() - startedAt);
   return value;
 }
 

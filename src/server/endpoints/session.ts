@@ -21,7 +21,7 @@ export async function createSession(
   const { clock } = context.platform;
   const startedAt = clock.now();
   const id = unwrapOutcome(await propose(context, "session.create", { session: created }));
-  context.meters.sessionApply.observe(clock.now() - startedAt);
+  context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;
 }
 
@@ -41,7 +41,7 @@ export async function destroySession(
   const { clock } = context.platform;
   const startedAt = clock.now();
   unwrapOutcome(await propose(context, "session.destroy", { id }));
-  context.meters.sessionApply.observe(clock.now() - startedAt);
+  context.metrics.sessionApply.observe(clock.now() - startedAt);
 }
 
 /**
@@ -62,7 +62,7 @@ export async function renewSession(
   } while (timers.isEnding(id));
   const session = context.state.sessions.get(id).value;
   if (session !== undefined) timers.reset(session);
-  context.meters.sessionRenew.observe(context.platform.clock.now() - startedAt);
+  context.metrics.sessionRenew.observe(context.platform.clock.now() - startedAt);
   return session;
 }
 

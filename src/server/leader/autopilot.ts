@@ -120,8 +120,8 @@ export class Autopilot {
     });
     this.#tracked = tracked;
     const health = this.health();
-    context.meters.autopilotHealthy.set(health.healthy ? 1 : 0);
-    context.meters.autopilotTolerance.set(health.failureTolerance);
+    context.metrics.autopilotHealthy.set(health.healthy ? 1 : 0);
+    context.metrics.autopilotTolerance.set(health.failureTolerance);
   }
 
   async #fetchStats(member: Member): Promise<ServerStats | undefined> {

@@ -141,14 +141,14 @@ export class MemberReconciler {
       const at = clock.now();
       const reconcile = async (member: Member): Promise<void> => {
         await this.#reconcileMember(member, waiting);
-        this.#context.meters.reconcileMember.observe(clock.now() - at);
+        this.#context.metrics.reconcileMember.observe(clock.now() - at);
       };
       await Promise.all(pending.slice(first, first + RECONCILE_BATCH_SIZE).map(reconcile));
     }
     for (const name of this.#findFormerMembers(members))
       if (!term.closed) await this.#deregister(name);
     for (const { name } of members) this.#seenNames.add(name.toLowerCase());
-    this.#context.meters.reconcile.observe(clock.now() - startedAt);
+    this.#context.metrics.reconcile.observe(clock.now() - startedAt);
   }
 
   /** Returns the agents that may still gossip but can no longer maintain their catalog entries. */
@@ -225,7 +225,7 @@ export class MemberReconciler {
    * that failed earliest are marked first.
    */
   #deferFailures(members: readonly Member[]): ReadonlySet<string> {
-    const { meters, logger, platform } = this.#context;
+    const { metrics, logger, platform } = this.#context;
     const failed = members.filter(
       (member) => member.status === "failed" && this.#findNonCriticalNode(member) !== undefined,
     );
@@ -237,7 +237,7 @@ export class MemberReconciler {
     const newly = waiting.filter(({ name }) => !this.#deferred.has(name));
     this.#deferred = new Set(waiting.map(({ name }) => name));
     if (newly.length > 0) {
-      meters.heldBack.add(newly.length);
+      metrics.heldBack.add(newly.length);
       logger.warn("Many members failed at once, marking some of them critical later", {
         members: pool,
         failed: failed.length,

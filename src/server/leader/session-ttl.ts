@@ -66,7 +66,7 @@ export class SessionTimers {
     if (timer === undefined) return;
     this.#deadlines.cancel(timer);
     this.#timers.delete(id);
-    this.#context.meters.sessionActive.set(this.#timers.size);
+    this.#context.metrics.sessionActive.set(this.#timers.size);
   }
 
   #schedule(id: string, afterMs: number, attempt: number): void {
@@ -77,7 +77,7 @@ export class SessionTimers {
       else this.#expire(id, attempt);
     };
     this.#timers.set(id, this.#deadlines.add(afterMs, due));
-    this.#context.meters.sessionActive.set(this.#timers.size);
+    this.#context.metrics.sessionActive.set(this.#timers.size);
   }
 
   #expire(id: string, attempt: number): void {
@@ -87,7 +87,7 @@ export class SessionTimers {
     const ending = propose(this.#context, "session.destroy", { id }).then(
       () => {
         this.#context.logger.debug("Session TTL expired", { session: id });
-        this.#context.meters.sessionInvalidate.observe(clock.now() - startedAt);
+        this.#context.metrics.sessionInvalidate.observe(clock.now() - startedAt);
       },
       (error: unknown) => {
         if (!this.#running) return;

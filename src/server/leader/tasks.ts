@@ -66,7 +66,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
   #onLeadershipChange(): void {
     const { role, term } = this.#context.raft.status();
     const isLeader = role === "leader" && !this.#closed;
-    this.#context.meters.isLeader.set(isLeader ? 1 : 0);
+    this.#context.metrics.isLeader.set(isLeader ? 1 : 0);
     if (isLeader && this.#term !== undefined && this.#raftTerm === term) return;
     this.#resign();
     if (!isLeader) return;
@@ -94,7 +94,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
       try {
         const startedAt = clock.now();
         await this.#context.raft.readBarrier();
-        this.#context.meters.barrier.observe(clock.now() - startedAt);
+        this.#context.metrics.barrier.observe(clock.now() - startedAt);
         for (const task of this.#tasks) if (!scope.closed) await task.start(scope);
         return;
       } catch (error) {

@@ -61,7 +61,7 @@ export class TombstoneGc {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() =>
-      this.#context.meters.reap.observe(clock.now() - startedAt),
+      this.#context.metrics.reap.observe(clock.now() - startedAt),
     );
     runInBackground(reaped, (error) =>
       this.#context.logger.warn("Failed to delete tombstones", {

@@ -124,14 +124,14 @@ function toInt(value: QueryTemplateValue): bigint {
   if (typeof value === "bigint") return value;
   if (typeof value === "number")
     return Number.isFinite(value) ? BigInt.asIntN(64, BigInt(Math.trunc(value))) : 0n;
-  const { found, fault } = parseInt64(value);
-  if (fault !== undefined) throw new TemplateEvaluationError(`__builtin_StringToInt: ${fault}`);
+  const { found, error } = parseInt64(value);
+  if (error !== undefined) throw new TemplateEvaluationError(`__builtin_StringToInt: ${error}`);
   return found;
 }
 
 function toFloat(value: QueryTemplateValue): number {
   if (typeof value !== "string") return Number(value);
-  const { found, fault } = parseFloat64(value);
-  if (fault !== undefined) throw new TemplateEvaluationError(`__builtin_StringToFloat: ${fault}`);
+  const { found, error } = parseFloat64(value);
+  if (error !== undefined) throw new TemplateEvaluationError(`__builtin_StringToFloat: ${error}`);
   return found;
 }

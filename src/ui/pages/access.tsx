@@ -36,7 +36,7 @@ export function AccessList({ area }: { readonly area: AclSection }) {
       getAccessItemTitle(a).localeCompare(getAccessItemTitle(b)),
     ),
   );
-  if (live.fault.includes("ACL support disabled"))
+  if (live.error.includes("ACL support disabled"))
     return (
       <>
         <PageTitle>{t("access")}</PageTitle>

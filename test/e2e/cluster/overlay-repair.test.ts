@@ -113,7 +113,7 @@ inNamespace(
           log: { level: "warn", write: (line) => log.push(line) },
         });
         const platform = { ...real, clock: withShortInterval(real.clock) };
-        const environment = { env: {}, workingFolder: "/", userId: 0, processId: process.pid };
+        const environment = { env: {}, workingDirectory: "/", userId: 0, processId: process.pid };
         return (
           await openLocalOverlay(scope, {
             platform,

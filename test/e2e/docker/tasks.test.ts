@@ -25,7 +25,7 @@ const IDLE = ["sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
 const ROW = { createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 } as const;
 
 describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => {
-  const folder = createTempDirectory("engine");
+  const directory = createTempDirectory("engine");
   let network: Network | undefined;
   let daemon: Daemon | undefined;
   let shared = "";
@@ -41,11 +41,11 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     daemon = new Daemon({
       name: "engine",
       ...host,
-      folder: join(folder, "d"),
+      folder: join(directory, "d"),
       plainRegistries: `${network.outside}/32`,
     });
     await daemon.start();
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     await daemon.docker("import", "-c", 'CMD ["sh"]', image, "busybox:latest");
   });
@@ -53,7 +53,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     await daemon?.[Symbol.asyncDispose]();
     network?.[Symbol.dispose]();
     if (shared !== "") rmSync(shared, { recursive: true, force: true });
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const engineTest = (
@@ -73,7 +73,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
       const servers = new FakeServers();
       const nodes: TestNode[] = [];
       const start = (spareSandboxes = 0): TestNode => {
-        const node = new TestNode(servers, { engine, folder, spareSandboxes });
+        const node = new TestNode(servers, { engine, directory, spareSandboxes });
         nodes.push(node);
         return node;
       };
@@ -426,7 +426,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     "pull their image by digest with the service's credentials",
     async (servers, engine, start) => {
       start();
-      await using registry = new Registry(join(folder, "busybox.tar"), "me:secret");
+      await using registry = new Registry(join(directory, "busybox.tar"), "me:secret");
       const host = `${network?.outside}:${await registry.listen(network?.outside ?? "")}`;
       const image = `${host}/team/app:1@${registry.digest}`;
       const auth = Buffer.from(

@@ -57,7 +57,7 @@ const task = (port: number, host = "10.9.0.2"): Backend => ({
   taskId: `${host}:${port}`,
   host,
   port,
-  isHere: host === "10.9.0.1",
+  isLocal: host === "10.9.0.1",
 });
 const route = (...backends: readonly Backend[]): KernelRoute => ({
   protocol: "tcp",

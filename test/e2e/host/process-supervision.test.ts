@@ -16,7 +16,7 @@ const isRoot = isLinux && process.getuid?.() === 0;
 describe("supervision of process tasks", () => {
   const directory = createTempDirectory("supervision");
   const servers = new FakeServers();
-  const node = new TestNode(servers, { engine: undefined, folder: directory, processes: true });
+  const node = new TestNode(servers, { engine: undefined, directory, processes: true });
   after(async () => {
     await node.runner.removeAll();
     await node[Symbol.asyncDispose]();

@@ -21,15 +21,15 @@ import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 const MS = 1e6;
 
 describe("process tasks", () => {
-  const folder = createTempDirectory("tasks");
-  after(() => removeDirectory(folder));
+  const directory = createTempDirectory("tasks");
+  after(() => removeDirectory(directory));
 
   /** Runs a test against a node with process tasks enabled, then removes all tasks. */
   const withNode = async (
     run: (servers: FakeServers, node: TestNode) => Promise<void>,
   ): Promise<void> => {
     const servers = new FakeServers();
-    await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
+    await using node = new TestNode(servers, { engine: undefined, directory, processes: true });
     try {
       await run(servers, node);
     } finally {
@@ -39,9 +39,9 @@ describe("process tasks", () => {
   const script = (line: string, more: ContainerSpec = {}, row: Partial<TaskRow> = {}): TaskRow =>
     task({ Image: "process", Args: ["sh", "-c", line], ...more }, row);
   const getLogSize = ({ id }: TaskRow, name: string): number =>
-    statSync(join(folder, "processes", id, name)).size;
+    statSync(join(directory, "processes", id, name)).size;
   const readOutput = ({ id }: TaskRow): string =>
-    readFileSync(join(folder, "processes", id, "output"), "utf8");
+    readFileSync(join(directory, "processes", id, "output"), "utf8");
 
   it("starts and stops a process and leaves nothing behind", () =>
     withNode(async (servers, node) => {
@@ -154,7 +154,7 @@ describe("process tasks", () => {
 
   it("reports running once healthy and stops the process when it becomes unhealthy", () =>
     withNode(async (servers, node) => {
-      const healthFile = join(folder, "well");
+      const healthFile = join(directory, "well");
       const check = {
         Test: ["CMD-SHELL", `cat ${healthFile}`],
         Interval: 50 * MS,
@@ -202,7 +202,7 @@ describe("process tasks", () => {
         return lines.map(({ stream, text }) => `${stream} ${text.toString()}`);
       };
       const began = Date.now();
-      const go = join(folder, "go");
+      const go = join(directory, "go");
       const talks = script(
         `echo one; until test -e ${go}; do sleep 0.05; done; echo two >&2; printf three`,
       );
@@ -245,14 +245,14 @@ describe("process tasks", () => {
     const [one, dies] = [script("sleep 1000"), script("sleep 1000")];
     let running: TaskStatus | undefined;
     {
-      await using _ = new TestNode(servers, { engine: undefined, folder, processes: true });
+      await using _ = new TestNode(servers, { engine: undefined, directory, processes: true });
       for (const each of [one, dies]) servers.assign(each);
       running = await servers.reached(one.id, "running");
       await servers.reached(dies.id, "running");
     }
     assert(isAlive(running.pid));
     process.kill(servers.tasks.get(dies.id)?.status.pid ?? 0, "SIGKILL");
-    await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
+    await using node = new TestNode(servers, { engine: undefined, directory, processes: true });
     assert.equal((await servers.ended(dies.id)).error, "task: non-zero exit (137)");
     await until("the task is registered again", () => node.registered.has(one.id));
     assert.deepEqual(node.registered.get(one.id)?.port, running.ports[0]?.PublishedPort);

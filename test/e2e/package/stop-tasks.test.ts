@@ -35,7 +35,7 @@ describe("the script that stops process tasks at shutdown", () => {
     {
       await using _node = new TestNode(servers, {
         engine: undefined,
-        folder: join(data, "tasks"),
+        directory: join(data, "tasks"),
         processes: true,
       });
       for (const row of [graceful, stubborn]) {

@@ -17,7 +17,7 @@ function createServer() {
   const context = {
     platform: { clock },
     logger: { info: ignore, warn: ignore, error: ignore },
-    meters: { isLeader: { set: ignore }, barrier: { observe: ignore } },
+    metrics: { isLeader: { set: ignore }, barrier: { observe: ignore } },
     logVersions: { endNegotiation: () => events.push("negotiation ended") },
     raft: {
       status: () => status,

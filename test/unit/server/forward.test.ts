@@ -63,8 +63,8 @@ function createCall(reads: boolean, responses: Readonly<Record<string, () => Pro
     asked,
     cancel,
     call: {
-      here: () => send("here"),
-      there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) =>
+      runLocally: () => send("here"),
+      runOnLeader: (leader: { readonly id: string }, onCancel: (run: () => void) => void) =>
         send(leader.id, onCancel),
       reads,
       cancel,
@@ -98,7 +98,7 @@ describe("Forwarder", () => {
     ] as const) {
       const follower = new Follower(undefined);
       const { call, asked } = createCall(false, {
-        here: async () => "done",
+        runLocally: async () => "done",
         b: async () => "done",
       });
       const response = follower.forwarder.run(call);

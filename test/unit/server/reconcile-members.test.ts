@@ -37,7 +37,7 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
     settings: { datacenter: "dc1", nodeName: "s1" },
     platform: { clock: new ManualClock() },
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
-    meters: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
+    metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
     state: bench.store,
     logVersions: { common: 0 },
     members: {

@@ -86,7 +86,7 @@ async function run(
     `/exec/${id}/json`,
   );
   if (running !== true) last.id = undefined;
-  const output = formatCommandOutput(tail(stripFrameHeaders(stream.kept), outputMaxBytes));
+  const output = formatCommandOutput(tail(stripFrameHeaders(stream.retained), outputMaxBytes));
   return { status: exitCodeToStatus(typeof exitCode === "number" ? exitCode : undefined), output };
 }
 
@@ -121,7 +121,7 @@ class ExecClient {
       if (response.status >= 200 && response.status < 300) return response.body;
       throw new KvorumError(
         "unavailable",
-        `status code ${response.status} ${response.body.kept.toString("utf8").trim()}`,
+        `status code ${response.status} ${response.body.retained.toString("utf8").trim()}`,
       );
     } catch (error) {
       throw new KvorumError("unavailable", `${what}: ${getErrorMessage(error)}`, { cause: error });
@@ -153,19 +153,19 @@ class ExecClient {
   async isRunning(id: string): Promise<boolean> {
     const { status, body } = await this.#send("GET", `/exec/${id}/json`);
     if (status === 404) return false;
-    const state = status === 200 ? parseJson(body.kept.toString("utf8")) : undefined;
+    const state = status === 200 ? parseJson(body.retained.toString("utf8")) : undefined;
     if (!isJsonObject(state))
       throw new KvorumError("unavailable", `inspect exec ${id}: status code ${status}`);
     return state["Running"] === true;
   }
 
   async json(what: string, method: string, path: string, body?: JsonObject): Promise<JsonObject> {
-    const { kept } = await this.request(what, method, path, body);
-    const value = parseJson(kept.toString("utf8"));
+    const { retained } = await this.request(what, method, path, body);
+    const value = parseJson(retained.toString("utf8"));
     return isJsonObject(value) ? value : {};
   }
 }
 
 function tail(bytes: Buffer, limit: number): OutputTail {
-  return { kept: bytes.subarray(Math.max(0, bytes.length - limit)), totalBytes: bytes.length };
+  return { retained: bytes.subarray(Math.max(0, bytes.length - limit)), totalBytes: bytes.length };
 }

@@ -32,7 +32,7 @@ async function probe(
     keepBytes: outputMaxBytes,
     signal,
   });
-  const output = `HTTP ${method} ${redactUrl(definition.http)}: ${status} ${statusText} Output: ${body.kept.toString("utf8")}`;
+  const output = `HTTP ${method} ${redactUrl(definition.http)}: ${status} ${statusText} Output: ${body.retained.toString("utf8")}`;
   if (status >= 200 && status < 300) return { status: "passing", output };
   return { status: status === 429 ? "warning" : "critical", output };
 }

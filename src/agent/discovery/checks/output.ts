@@ -26,9 +26,9 @@ function isContinuation(byte: number): boolean {
 }
 
 /** Formats the retained tail of a command's output in Consul's format. */
-export function formatCommandOutput({ kept, totalBytes }: OutputTail): string {
-  const text = kept.toString("utf8");
-  return totalBytes > kept.length
-    ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}`
+export function formatCommandOutput({ retained, totalBytes }: OutputTail): string {
+  const text = retained.toString("utf8");
+  return totalBytes > retained.length
+    ? `Captured ${retained.length} of ${totalBytes} bytes\n...\n${text}`
     : text;
 }

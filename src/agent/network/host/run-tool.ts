@@ -29,12 +29,12 @@ export async function runTool(
   if (timedOut) fail("timed out");
   if (exitCode !== 0)
     fail(
-      stderr?.kept.toString("utf8").trim().split("\n", 3).join("; ") ||
+      stderr?.retained.toString("utf8").trim().split("\n", 3).join("; ") ||
         `exit status ${exitCode ?? "unknown"}`,
     );
-  if (output.totalBytes > output.kept.length)
+  if (output.totalBytes > output.retained.length)
     fail(`printed more than ${MAX_TOOL_OUTPUT_BYTES} bytes`);
-  return output.kept.toString("utf8");
+  return output.retained.toString("utf8");
 }
 
 /** Turns a tool's failure into empty output, for commands whose target may not exist. */

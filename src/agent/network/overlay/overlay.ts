@@ -55,8 +55,8 @@ const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
  * 15 s, and stopping a container takes three calls. An error response lets it continue immediately.
  */
 const OFFLINE_RESPONSES = {
-  answers: { "/Plugin.Activate": JSON.stringify(ACTIVATED) },
-  otherwise: JSON.stringify(buildPluginError("the Kvorum agent of this node is not running")),
+  responses: { "/Plugin.Activate": JSON.stringify(ACTIVATED) },
+  fallback: JSON.stringify(buildPluginError("the Kvorum agent of this node is not running")),
 };
 
 export interface OverlayOptions {

@@ -7,7 +7,7 @@ export interface Backend {
   readonly host: string;
   readonly port: number;
   /** Whether the task runs on this node. */
-  readonly isHere: boolean;
+  readonly isLocal: boolean;
 }
 
 /** Selects among the tasks behind one published port in round-robin order. */

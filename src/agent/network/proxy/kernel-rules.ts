@@ -136,7 +136,7 @@ export function resolveContainerBackends(
   const resolve = (route: KernelRoute): KernelRoute => ({
     ...route,
     backends: route.backends.map((backend) =>
-      backend.isHere
+      backend.isLocal
         ? { ...backend, ...containers.get(`${backend.port}/${route.protocol}`) }
         : backend,
     ),

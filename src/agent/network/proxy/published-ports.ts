@@ -34,7 +34,7 @@ interface Published {
   drainMs: number;
   port: AsyncDisposable | undefined;
   /** The error that prevented the port from opening, or empty. */
-  fault: string;
+  error: string;
   retryTimer: Disposable | undefined;
   closed: boolean;
 }
@@ -57,14 +57,14 @@ export class PublishedPorts implements AsyncDisposable {
   get closed(): Readonly<Record<string, string>> {
     return Object.fromEntries(
       [...this.#open.values()]
-        .filter(({ fault }) => fault !== "")
-        .map(({ key, fault }) => [key, fault]),
+        .filter(({ error }) => error !== "")
+        .map(({ key, error }) => [key, error]),
     );
   }
 
   /** Whether the first attempt to open any port is still pending. */
   get opening(): boolean {
-    return [...this.#open.values()].some(({ port, fault }) => port === undefined && fault === "");
+    return [...this.#open.values()].some(({ port, error }) => port === undefined && error === "");
   }
 
   /** Resolves when every port is either open or known to be unavailable. */
@@ -82,7 +82,7 @@ export class PublishedPorts implements AsyncDisposable {
       const local = isPublishedLocally(service.labels);
       for (const port of service.ports) {
         const backends = getBackends(service, port, nodeId).filter(
-          ({ isHere }) => isHere || !local,
+          ({ isLocal }) => isLocal || !local,
         );
         if (port.Protocol === "sctp" || (local && backends.length === 0)) continue;
         const key = `${port.PublishedPort}/${port.Protocol ?? "tcp"}`;
@@ -149,7 +149,7 @@ export class PublishedPorts implements AsyncDisposable {
     if (known?.serviceId === serviceId) return known;
     const route = {
       balancer: new Balancer(this.#options),
-      meters: createTrafficMetrics(this.#options.metrics, name),
+      metrics: createTrafficMetrics(this.#options.metrics, name),
       proxyProtocol: undefined,
     };
     const published: Published = {
@@ -159,7 +159,7 @@ export class PublishedPorts implements AsyncDisposable {
       isLocal: false,
       drainMs: 0,
       port: undefined,
-      fault: "",
+      error: "",
       retryTimer: undefined,
       closed: false,
     };
@@ -175,7 +175,7 @@ export class PublishedPorts implements AsyncDisposable {
       if (published.closed) return port[Symbol.asyncDispose]();
       logger.info("Opened a published port", { port: published.key });
       published.port = port;
-      published.fault = "";
+      published.error = "";
       this.#options.onOpen();
     });
     const forget = (): void => void this.#attempts.delete(attempt);
@@ -183,12 +183,12 @@ export class PublishedPorts implements AsyncDisposable {
     this.#attempts.add(attempt);
     runInBackground(opening, (error) => {
       if (published.closed) return;
-      if (published.fault === "")
+      if (published.error === "")
         logger.warn("Cannot open a published port on this node; trying again", {
           port: published.key,
           error: getErrorMessage(error),
         });
-      published.fault = getErrorMessage(error);
+      published.error = getErrorMessage(error);
       published.retryTimer = clock.after(LISTEN_RETRY_MS, () => this.#tryOpen(published, config));
     });
   }

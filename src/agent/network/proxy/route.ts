@@ -5,7 +5,7 @@ import type { ProxyProtocol } from "./proxy-header.ts";
 /** The backends and settings of a published port. They can change while the port is open. */
 export interface Route {
   readonly balancer: Balancer;
-  readonly meters: TrafficMetrics;
+  readonly metrics: TrafficMetrics;
   /** If `undefined`, no PROXY protocol header is sent. */
   proxyProtocol: ProxyProtocol | undefined;
 }

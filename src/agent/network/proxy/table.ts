@@ -74,7 +74,7 @@ export function getBackends(
     const port = findBackendPort(task, published);
     return port === undefined
       ? []
-      : [{ taskId: task.id, host: task.host, port, isHere: task.nodeId === nodeId }];
+      : [{ taskId: task.id, host: task.host, port, isLocal: task.nodeId === nodeId }];
   });
 }
 

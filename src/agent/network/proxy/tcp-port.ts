@@ -25,7 +25,7 @@ export class TcpPort implements AsyncDisposable {
 
   private constructor(options: TcpPortOptions) {
     this.#options = options;
-    this.#counts = new ByteCounts(options.clock, options.route.meters);
+    this.#counts = new ByteCounts(options.clock, options.route.metrics);
   }
 
   /** Rejects with `unavailable` if the port is in use. */
@@ -82,18 +82,18 @@ export class TcpPort implements AsyncDisposable {
         continue;
       }
       relays.assign(relay, backend.taskId);
-      const { proxyProtocol, meters } = route;
+      const { proxyProtocol, metrics } = route;
       const first =
         proxyProtocol === undefined ? undefined : buildProxyHeader(proxyProtocol, relay.ends);
       if (await relay.join(backend, { first, counts: this.#counts })) {
-        meters.connections.add(1);
-        meters.connectTime.observe(clock.now() - startedAt);
+        metrics.connections.add(1);
+        metrics.connectTime.observe(clock.now() - startedAt);
         return;
       }
       route.balancer.markFailed(backend);
       tried.add(backend.taskId);
     }
-    route.meters.failures.add(1);
+    route.metrics.failures.add(1);
     relay.reset();
   }
 }

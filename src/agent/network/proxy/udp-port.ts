@@ -69,11 +69,11 @@ export class UdpPort implements AsyncDisposable {
     const key = formatAddress(from.host, from.port);
     const client = this.#getOrCreateClient(key, from);
     if (client === undefined) {
-      route.meters.failures.add(1);
+      route.metrics.failures.add(1);
       return;
     }
     client.usedAt = clock.now();
-    route.meters.received.add(bytes.length);
+    route.metrics.received.add(bytes.length);
     if (client.socket !== undefined) client.socket.send(bytes, client.backend);
     else if (client.waiting.length < MAX_PENDING_DATAGRAMS) client.waiting.push(bytes);
   }
@@ -95,13 +95,13 @@ export class UdpPort implements AsyncDisposable {
     if (backend === undefined) return undefined;
     const client: Client = { backend, socket: undefined, waiting: [], usedAt: clock.now() };
     this.#clients.set(key, client);
-    route.meters.connections.add(1);
+    route.metrics.connections.add(1);
     const handlers = {
       onMessage: (bytes: Buffer, { host, port }: DatagramPeer) => {
         // ignore datagrams from other senders
         if (host !== backend.host || port !== backend.port) return;
         client.usedAt = clock.now();
-        route.meters.sent.add(bytes.length);
+        route.metrics.sent.add(bytes.length);
         this.#socket?.send(bytes, from);
       },
       onSendFailed: () => undefined, // UDP tolerates packet loss

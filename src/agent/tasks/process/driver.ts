@@ -50,9 +50,9 @@ export interface ProcessDriverOptions {
   readonly growingFiles: GrowingFiles;
   readonly taskFiles: TaskFiles;
   /** Parent of the per-task directories. */
-  readonly folder: string;
+  readonly directory: string;
   /** The default working directory. */
-  readonly workingFolder: string;
+  readonly workingDirectory: string;
   /** The agent's own environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
   node(): Promise<NodeDescription>;
@@ -167,7 +167,7 @@ export class ProcessDriver implements TaskDriver {
   }
 
   listTaskIds(): Promise<readonly string[]> {
-    return this.#options.files.list(this.#options.folder);
+    return this.#options.files.list(this.#options.directory);
   }
 
   async keepNetworks(): Promise<void> {
@@ -246,7 +246,7 @@ export class ProcessDriver implements TaskDriver {
     expansion: ExpandedSpec,
     ports: ProcessRecord["ports"],
   ): Promise<ExecContext> {
-    const { accounts, taskFiles, env: own, workingFolder } = this.#options;
+    const { accounts, taskFiles, env: own, workingDirectory } = this.#options;
     const { User: name, Groups: groups = [], Dir: directory } = expansion.spec;
     const named = name ? await accounts.find(name, groups) : undefined;
     const user =
@@ -259,7 +259,7 @@ export class ProcessDriver implements TaskDriver {
     const env = buildProcessEnvironment(task, expansion, { own, ports, user: named, files });
     return {
       env,
-      workingFolder: directory || workingFolder,
+      workingDirectory: directory || workingDirectory,
       user,
       restrictions: getRestrictions(expansion.spec),
     };
@@ -325,7 +325,7 @@ export class ProcessDriver implements TaskDriver {
             signal,
           });
           if (exitCode === 0) return undefined;
-          const outputText = output.kept.toString("utf8").trim();
+          const outputText = output.retained.toString("utf8").trim();
           return timedOut
             ? `no answer within ${timeoutMs / 1000} s`
             : outputText || `exit code ${exitCode ?? KILLED_EXIT_CODE}`;
@@ -458,7 +458,7 @@ export class ProcessDriver implements TaskDriver {
   }
 
   #taskDirectory(taskId: string): TaskDirectory {
-    return new TaskDirectory(this.#options.files, this.#options.folder, taskId);
+    return new TaskDirectory(this.#options.files, this.#options.directory, taskId);
   }
 }
 

@@ -99,9 +99,9 @@ class OutputWatcher implements Disposable {
   #hasChanged = false;
   #wake: () => void = () => undefined;
 
-  constructor({ clock, files, directory: folder }: OutputOptions) {
+  constructor({ clock, files, directory }: OutputOptions) {
     this.#clock = clock;
-    this.#watching = files.watch(folder, () => {
+    this.#watching = files.watch(directory, () => {
       this.#hasChanged = true;
       this.#wake();
     });

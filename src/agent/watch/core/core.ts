@@ -68,7 +68,7 @@ export class WatchCore {
     const isEvent = this.#plan.type === "event";
     const fresh = isEvent ? this.#getNewEvents(value) : value;
     const known = isEvent && isJsonArray(fresh) && fresh.length === 0;
-    const normalized = fresh === null ? null : applyOutputSchema(fresh, this.#plan.shape);
+    const normalized = fresh === null ? null : applyOutputSchema(fresh, this.#plan.schema);
     const text = writeJson(normalized);
     const digest = this.#digest(text);
     if (!this.#unconditional && (known || (!isEvent && digest === this.#seen?.digest)))

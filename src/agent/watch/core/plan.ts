@@ -2,7 +2,7 @@ import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
 import type { WatchPlan, WatchQuery } from "./types.ts";
 
-type WatchTypeSpec = Pick<WatchPlan, "shape"> & {
+type WatchTypeSpec = Pick<WatchPlan, "schema"> & {
   readonly question: Pick<WatchQuery, "path"> & Partial<WatchQuery>;
 };
 
@@ -12,7 +12,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const query = { stale: params.flag("stale") };
     const key = required(params, "key", "Must specify a single key to watch");
     return {
-      shape: WATCH_OUTPUT_SCHEMAS.entry,
+      schema: WATCH_OUTPUT_SCHEMAS.entry,
       question: { path: `/v1/kv/${keyPath(key)}`, query, mayBeAbsent: true },
     };
   },
@@ -20,16 +20,16 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const query = { stale: params.flag("stale"), recurse: true };
     const prefix = required(params, "prefix", "Must specify a single prefix to watch");
     return {
-      shape: WATCH_OUTPUT_SCHEMAS.entries,
+      schema: WATCH_OUTPUT_SCHEMAS.entries,
       question: { path: `/v1/kv/${keyPath(prefix)}`, query, mayBeAbsent: true },
     };
   },
   services: (params) => ({
-    shape: WATCH_OUTPUT_SCHEMAS.services,
+    schema: WATCH_OUTPUT_SCHEMAS.services,
     question: { path: "/v1/catalog/services", query: { stale: params.flag("stale") } },
   }),
   nodes: (params) => ({
-    shape: WATCH_OUTPUT_SCHEMAS.nodes,
+    schema: WATCH_OUTPUT_SCHEMAS.nodes,
     question: { path: "/v1/catalog/nodes", query: { stale: params.flag("stale") } },
   }),
   service(params) {
@@ -39,7 +39,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     if (service === "") throw new WatchConfigError("Must specify a single service to watch");
     const query = { stale, passing: params.flag("passingonly") ? "1" : undefined, tag };
     return {
-      shape: WATCH_OUTPUT_SCHEMAS.instances,
+      schema: WATCH_OUTPUT_SCHEMAS.instances,
       question: { path: `/v1/health/service/${encodeURIComponent(service)}`, query },
     };
   },
@@ -53,14 +53,14 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
       service === ""
         ? `/v1/health/state/${encodeURIComponent(state || "any")}`
         : `/v1/health/checks/${encodeURIComponent(service)}`;
-    return { shape: WATCH_OUTPUT_SCHEMAS.checks, question: { path, query } };
+    return { schema: WATCH_OUTPUT_SCHEMAS.checks, question: { path, query } };
   },
   event: (params) => ({
-    shape: WATCH_OUTPUT_SCHEMAS.events,
+    schema: WATCH_OUTPUT_SCHEMAS.events,
     question: { path: "/v1/event/list", query: { name: params.text("name") || undefined } },
   }),
   agent_service: (params) => ({
-    shape: WATCH_OUTPUT_SCHEMAS.agentService,
+    schema: WATCH_OUTPUT_SCHEMAS.agentService,
     question: {
       path: `/v1/agent/service/${encodeURIComponent(params.text("service_id"))}`,
       blocking: "hash",
@@ -102,12 +102,12 @@ export function parseWatchPlan(
 ): WatchPlan {
   const read = Object.hasOwn(TYPES, type) ? TYPES[type] : undefined;
   if (read === undefined) throw new WatchConfigError(`Unsupported watch type: ${type}`);
-  const { question, shape } = read(params);
+  const { question, schema } = read(params);
   const { path, query = {}, blocking = "index", mayBeAbsent = false } = question;
   return {
     type,
     token,
-    shape,
+    schema,
     question: { path, query: { ...query, dc: datacenter || undefined }, blocking, mayBeAbsent },
   };
 }

@@ -12,9 +12,9 @@ function struct(fields: Readonly<Record<string, WatchOutputSchema>>): WatchOutpu
   return {
     kind: "struct",
     fields: Object.entries(fields).map(
-      ([name, shape]): WatchOutputField => ({
+      ([name, schema]): WatchOutputField => ({
         name: name.replace("?", ""),
-        schema: shape,
+        schema,
         optional: name.endsWith("?"),
       }),
     ),

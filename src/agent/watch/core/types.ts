@@ -17,7 +17,7 @@ export interface WatchPlan {
   readonly question: WatchQuery;
   /** The ACL token, or empty to use the agent's. */
   readonly token: string;
-  readonly shape: WatchOutputSchema;
+  readonly schema: WatchOutputSchema;
 }
 
 /** The last handled result of a watch, which may be persisted across restarts. */

@@ -37,7 +37,7 @@ function serviceRow(name: string, instances: readonly InstanceWithChecks[]): Lis
         ...tags(),
         ...instances.flatMap(({ node, service }) => [node.node, service.address || node.address]),
       ].join("\n"),
-    shown: () => ({
+    toJson: () => ({
       Name: name,
       Status: status,
       Reason: formatCheckReason(check),
@@ -61,7 +61,7 @@ function nodeRow({ node, services: listServiceRows, checks }: CatalogNodeDetails
     order: node.node,
     status,
     search: () => `${node.node}\n${node.address}`,
-    shown: () => ({
+    toJson: () => ({
       Name: node.node,
       Status: status,
       Reason: formatCheckReason(check),

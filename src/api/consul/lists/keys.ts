@@ -29,7 +29,7 @@ export const listKeyRows: UiListHandler = async (call, context) => {
       order: key,
       status: "none",
       search: () => key.slice(under.length),
-      shown: () => ({ Key: key, Name: key.slice(under.length) }),
+      toJson: () => ({ Key: key, Name: key.slice(under.length) }),
     })),
   };
 };

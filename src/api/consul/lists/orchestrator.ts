@@ -57,7 +57,7 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): Lis
     order: Name,
     status,
     search: () => `${Name}\n${program}\n${stack}`,
-    shown: () => ({
+    toJson: () => ({
       Name,
       Status: status,
       Program: program.replace(/@sha256:\w+/, ""),
@@ -103,7 +103,7 @@ function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
     order: `${serviceName}.${String(slot).padStart(6, "0")}`,
     status: shown,
     search: () => `${name}\n${node}\n${status.state}\n${failureReason}`,
-    shown: () => ({
+    toJson: () => ({
       ID: id,
       Name: name,
       Service: serviceName,

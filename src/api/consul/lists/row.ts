@@ -13,7 +13,7 @@ export interface ListRow {
   readonly order: string;
   readonly status: RowStatus;
   readonly search: () => string;
-  readonly shown: () => JsonValue;
+  readonly toJson: () => JsonValue;
 }
 export interface ListResult {
   readonly rows: readonly ListRow[];

@@ -29,10 +29,10 @@ export const agentCheckRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/check/transitions/*id",
-    about: "List a check's recent status changes, oldest first (Kvorum extension)",
+    description: "List a check's recent status changes, oldest first (Kvorum extension)",
     parameters: [ID],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list of At (milliseconds since 1970), From, To, Output",
       404: "The check does not exist",
     },
@@ -54,12 +54,12 @@ export const agentCheckRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/check/register",
-    about: "Register a node or service check with this agent",
+    description: "Register a node or service check with this agent",
     parameters: [],
     body: jsonBody(
       "Name, ID, ServiceID, Notes, Status, TTL, HTTP, TCP, GRPC, Args, DockerContainerID, AliasNode, AliasService, Interval, Timeout, …",
     ),
-    answers: {
+    responses: {
       200: "The check is registered and will be synced to the catalog",
       400: "A field is invalid",
       500: "The registration is not allowed",
@@ -82,10 +82,10 @@ export const agentCheckRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/check/update/*id",
-    about: "Set the status and output of a TTL check",
+    description: "Set the status and output of a TTL check",
     parameters: [ID],
     body: jsonBody("Status, Output"),
-    answers: {
+    responses: {
       200: "The check was updated",
       400: "The status is invalid",
       500: "The check does not exist or is not a TTL check",
@@ -103,13 +103,13 @@ export const agentCheckRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/maintenance",
-    about: "Enable or disable maintenance mode for the node",
+    description: "Enable or disable maintenance mode for the node",
     parameters: [
       queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"),
       queryParam("reason", "text", "A human-readable reason"),
     ],
     body: NO_BODY,
-    answers: { 200: "Maintenance mode was updated", 400: "A parameter is invalid" },
+    responses: { 200: "Maintenance mode was updated", 400: "A parameter is invalid" },
     async handle(call, context) {
       await context.agent.local.nodeMaintenance(parseMaintenanceRequest(call));
       return emptyResponse(200);
@@ -121,10 +121,10 @@ function createTtlRoute(path: Route["path"], status: (typeof STATUSES)[number]):
   return {
     method: "PUT",
     path,
-    about: `Mark a TTL check as ${status}`,
+    description: `Mark a TTL check as ${status}`,
     parameters: [ID, queryParam("note", "text", "The check's new output")],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The check was updated",
       500: "The check does not exist or is not a TTL check",
     },

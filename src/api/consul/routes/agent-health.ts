@@ -38,10 +38,10 @@ export const agentHealthRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/health/service/id/*id",
-    about: "Get the health of a local service instance by ID",
+    description: "Get the health of a local service instance by ID",
     parameters: [pathParam("id", "The service's id"), FORMAT],
     body: NO_BODY,
-    answers: RESPONSES,
+    responses: RESPONSES,
     handle(call, { agent: { local } }) {
       if (call.rest === "") throw asInternal("Missing serviceID");
       rejectNamespace(call);
@@ -61,14 +61,14 @@ export const agentHealthRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/health/service/name/*name",
-    about: "Get the health of a service's local instances by name",
+    description: "Get the health of a service's local instances by name",
     parameters: [pathParam("name", "The service's name"), FORMAT],
     body: NO_BODY,
-    answers: RESPONSES,
-    handle(call, { agent: { local }, authorizer: may }) {
+    responses: RESPONSES,
+    handle(call, { agent: { local }, authorizer }) {
       if (call.rest === "") throw asInternal("Missing service Name");
       rejectNamespace(call);
-      requirePermission(may, may.allows("service", call.name, "read"));
+      requirePermission(authorizer, authorizer.allows("service", call.name, "read"));
       const all = listInstanceHealth(local, call.name);
       if (all.length === 0) {
         const reason = `ServiceName ${call.name} Not Found`;

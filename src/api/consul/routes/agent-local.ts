@@ -29,10 +29,10 @@ export function createLocalRoutes({
   const listRoute: Route = {
     method: "GET",
     path: `/v1/agent/${what}s`,
-    about: `List the ${what}s of this agent`,
+    description: `List the ${what}s of this agent`,
     parameters: [queryParam("filter", "text", `A filter expression that ${what}s must match`)],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: `${what === "service" ? "Services" : "Checks"} by id`,
       500: "The filter is invalid",
     },
@@ -44,10 +44,10 @@ export function createLocalRoutes({
   const deregisterRoute: Route = {
     method: "PUT",
     path: `/v1/agent/${what}/deregister/*id`,
-    about: `Deregister a ${what}${along}`,
+    description: `Deregister a ${what}${along}`,
     parameters: [id],
     body: NO_BODY,
-    answers: { 200: "The entry is no longer registered" },
+    responses: { 200: "The entry is no longer registered" },
     async handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       await remove(context, call.name);

@@ -34,7 +34,7 @@ export const agentServiceRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/service/*id",
-    about: "Read a service of this agent",
+    description: "Read a service of this agent",
     parameters: [
       ID,
       queryParam(
@@ -45,7 +45,7 @@ export const agentServiceRoutes: readonly Route[] = [
       queryParam("wait", "duration", "Maximum time to block with `hash`"),
     ],
     body: NO_BODY,
-    answers: { 200: "The service, with its hash", 404: "The service does not exist" },
+    responses: { 200: "The service, with its hash", 404: "The service does not exist" },
     async handle(call, context) {
       rejectNamespace(call);
       const { maxWaitMs } = parseWaitOptions(call, context);
@@ -63,7 +63,7 @@ export const agentServiceRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/service/register",
-    about: "Register a service with this agent, with its checks and its sidecar",
+    description: "Register a service with this agent, with its checks and its sidecar",
     parameters: [
       queryParam(
         "replace-existing-checks",
@@ -74,7 +74,7 @@ export const agentServiceRoutes: readonly Route[] = [
     body: jsonBody(
       "Name, ID, Kind, Tags, Address, TaggedAddresses, Meta, Port, Weights, EnableTagOverride, Check, Checks, Proxy, Connect, Token",
     ),
-    answers: {
+    responses: {
       200: "The service is registered and will be synced to the catalog",
       400: "A field is invalid",
       500: "The registration is not allowed",
@@ -99,14 +99,14 @@ export const agentServiceRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/service/maintenance/*id",
-    about: "Enable or disable maintenance mode for a service",
+    description: "Enable or disable maintenance mode for a service",
     parameters: [
       ID,
       queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"),
       queryParam("reason", "text", "A human-readable reason"),
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "Maintenance mode was updated",
       400: "A parameter is invalid",
       404: "The service does not exist",

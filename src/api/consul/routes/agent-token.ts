@@ -10,10 +10,10 @@ export const agentTokenRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/agent/token/*name",
-    about: "Set one of the agent's own tokens",
+    description: "Set one of the agent's own tokens",
     parameters: [pathParam("name", "default, agent, agent_master or replication")],
     body: jsonBody("Token"),
-    answers: {
+    responses: {
       200: "The token was updated",
       400: "The request body is invalid",
       404: "The token name is unknown",

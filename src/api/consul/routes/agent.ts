@@ -17,10 +17,10 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/self",
-    about: "Get this agent's configuration and state",
+    description: "Get this agent's configuration and state",
     parameters: [],
     body: NO_BODY,
-    answers: { 200: "Config, DebugConfig, Coord, Member, Stats, Meta" },
+    responses: { 200: "Config, DebugConfig, Coord, Member, Stats, Meta" },
     async handle(_call, context) {
       return jsonResponse(writeJson(await context.agent.self()));
     },
@@ -28,7 +28,7 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/members",
-    about: "List the members of the cluster, as this agent sees them",
+    description: "List the members of the cluster, as this agent sees them",
     parameters: [
       queryParam("wan", "presence", "List the WAN pool instead of the LAN pool"),
       queryParam(
@@ -38,7 +38,7 @@ export const agentRoutes: readonly Route[] = [
       ),
     ],
     body: NO_BODY,
-    answers: { 200: "A list of members" },
+    responses: { 200: "A list of members" },
     async handle(call, context) {
       const segment = call.query.get("segment");
       if (segment !== "" && segment !== "_all")
@@ -54,11 +54,11 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/suspicions",
-    about:
+    description:
       "List the members suspected of having failed, and which members suspect them (Kvorum extension)",
     parameters: [queryParam("wan", "presence", "Use the WAN pool instead of the LAN pool")],
     body: NO_BODY,
-    answers: { 200: "A list of Node, ForMs, Accusers" },
+    responses: { 200: "A list of Node, ForMs, Accusers" },
     handle(call, context) {
       const wan = call.query.get("wan") !== "" || call.query.has("wan");
       const list = context.agent.suspicions({ wan });
@@ -76,12 +76,13 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/metrics",
-    about: "Get metrics for the last ten seconds as JSON, or since startup in Prometheus format",
+    description:
+      "Get metrics for the last ten seconds as JSON, or since startup in Prometheus format",
     parameters: [
       queryParam("format", "text", "Set to `prometheus` for the Prometheus text format"),
     ],
     body: NO_BODY,
-    answers: { 200: "Timestamp, Gauges, Points, Counters, Samples; or Prometheus' text" },
+    responses: { 200: "Timestamp, Gauges, Points, Counters, Samples; or Prometheus' text" },
     async handle(call, context) {
       if (call.query.get("format") === "prometheus" || acceptsPrometheus(call.header("accept"))) {
         const { contentType, text } = await context.agent.metrics.prometheus();
@@ -93,13 +94,13 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/monitor",
-    about: "Stream the agent's log",
+    description: "Stream the agent's log",
     parameters: [
       queryParam("loglevel", "text", "trace, debug, info, warn or err. Defaults to info"),
       queryParam("logjson", "presence", "Format each line as a JSON object"),
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "Log lines, streamed until the client disconnects",
       400: "The log level is unknown",
     },
@@ -116,10 +117,10 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/host",
-    about: "Get information about the agent's host",
+    description: "Get information about the agent's host",
     parameters: [],
     body: NO_BODY,
-    answers: { 200: "Memory, CPU, Host, Disk, CollectionTime, Errors" },
+    responses: { 200: "Memory, CPU, Host, Disk, CollectionTime, Errors" },
     async handle(_call, context) {
       return jsonResponse(writeJson(await context.agent.host()));
     },
@@ -127,10 +128,10 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/reload",
-    about: "Reload the configuration",
+    description: "Reload the configuration",
     parameters: [],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The configuration was reloaded",
       500: "The configuration is invalid; the previous one stays in effect",
     },
@@ -142,7 +143,7 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/join/*address",
-    about: "Join a cluster through one of its members",
+    description: "Join a cluster through one of its members",
     parameters: [
       pathParam(
         "address",
@@ -151,7 +152,7 @@ export const agentRoutes: readonly Route[] = [
       queryParam("wan", "presence", "Join the WAN pool instead of the LAN pool"),
     ],
     body: NO_BODY,
-    answers: { 200: "The agent joined the cluster", 500: "The join failed" },
+    responses: { 200: "The agent joined the cluster", 500: "The join failed" },
     async handle(call, context) {
       const { joined, errors } = await context.agent.join([call.name], {
         wan: call.query.get("wan") !== "" || call.query.has("wan"),
@@ -167,13 +168,13 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/force-leave/*node",
-    about: "Force a failed member into the left state",
+    description: "Force a failed member into the left state",
     parameters: [
       pathParam("node", "The member's name"),
       queryParam("prune", "presence", "Also remove the member from the member list"),
     ],
     body: NO_BODY,
-    answers: { 200: "The member was marked as left", 500: "The member does not exist" },
+    responses: { 200: "The member was marked as left", 500: "The member does not exist" },
     async handle(call, context) {
       try {
         await context.agent.forceLeave(call.name, { prune: call.query.has("prune") });
@@ -189,10 +190,10 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/agent/leave",
-    about: "Leave the cluster gracefully and shut down",
+    description: "Leave the cluster gracefully and shut down",
     parameters: [],
     body: NO_BODY,
-    answers: { 200: "The agent is leaving" },
+    responses: { 200: "The agent is leaving" },
     async handle(_call, context) {
       await context.agent.leave();
       return emptyResponse(200);

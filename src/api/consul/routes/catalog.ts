@@ -88,12 +88,12 @@ export const catalogRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/catalog/register",
-    about: "Register or update a node, and optionally a service and checks",
+    description: "Register or update a node, and optionally a service and checks",
     parameters: WRITE_PARAMETERS,
     body: jsonBody(
       "Node, Address, ID, TaggedAddresses, NodeMeta, Service, Check, Checks, SkipNodeUpdate",
     ),
-    answers: {
+    responses: {
       200: "true. X-Kvorum-Warning is set if the node has a live agent, which may overwrite the change",
       400: "The request body is invalid",
       500: "A field is invalid",
@@ -114,11 +114,11 @@ export const catalogRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/catalog/deregister",
-    about:
+    description:
       "Deregister a check, a service with its checks, or a node with all its services and checks",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, ServiceID, CheckID"),
-    answers: {
+    responses: {
       200: "true, even if nothing matched. X-Kvorum-Warning is set if a deregistered node has a live agent, which will re-register it",
       400: "The request body is invalid",
     },
@@ -141,10 +141,10 @@ export const catalogRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/catalog/datacenters",
-    about: "List the datacenters, nearest first",
+    description: "List the datacenters, nearest first",
     parameters: CACHE_PARAMETERS,
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list of names",
       400: "A parameter is invalid; the list still follows the error message",
     },
@@ -176,10 +176,10 @@ export const catalogRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/catalog/nodes",
-    about: "List the nodes",
+    description: "List the nodes",
     parameters: [META, NEAR, FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of nodes" },
+    responses: { 200: "A list of nodes" },
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
@@ -201,7 +201,7 @@ export const catalogRoutes: readonly Route[] = [
     about: "List the names of all services with their tags",
     parameters: [META, FILTER, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A map of service names to tags" },
+    responses: { 200: "A map of service names to tags" },
     handle(call, context) {
       rejectNamespace(call);
       const options = readOptions(call, context);
@@ -274,14 +274,14 @@ export function getTagParams(call: Call, connect: boolean): readonly string[] {
   return connect ? [] : call.query.all("tag");
 }
 
-function createInstancesRoute(path: Route["path"], about: string, connect: boolean): Route {
+function createInstancesRoute(path: Route["path"], description: string, connect: boolean): Route {
   return {
     method: "GET",
     path,
-    about,
+    description,
     parameters: INSTANCE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of instances", 400: "A parameter is at fault" },
+    responses: { 200: "A list of instances", 400: "A parameter is at fault" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
@@ -313,16 +313,16 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
 
 function createNodeRoute(
   path: Route["path"],
-  about: string,
+  description: string,
   write: typeof writeNodeServiceList,
 ): Route {
   return {
     method: "GET",
     path,
-    about,
+    description,
     parameters: [NODE, FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The node, or null if it does not exist" },
+    responses: { 200: "The node, or null if it does not exist" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);

@@ -29,10 +29,10 @@ export const coordinateRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/coordinate/datacenters",
-    about: "List the servers of all datacenters with their coordinates in the WAN pool",
+    description: "List the servers of all datacenters with their coordinates in the WAN pool",
     parameters: [],
     body: NO_BODY,
-    answers: { 200: "The servers of each datacenter" },
+    responses: { 200: "The servers of each datacenter" },
     async handle(_call, context) {
       return jsonResponse(
         writeDatacenterCoordinates(await context.backend.call("Coordinate.Datacenters", {})),
@@ -42,10 +42,10 @@ export const coordinateRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/coordinate/nodes",
-    about: "List the coordinates of all nodes",
+    description: "List the coordinates of all nodes",
     parameters: [SEGMENT, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of coordinates" },
+    responses: { 200: "A list of coordinates" },
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
@@ -59,10 +59,10 @@ export const coordinateRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/coordinate/node/*node",
-    about: "Read the coordinates of a node",
+    description: "Read the coordinates of a node",
     parameters: [pathParam("node", "The node's name"), SEGMENT, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The node's coordinates, one per segment",
       404: "The node has no known coordinates",
     },
@@ -84,10 +84,10 @@ export const coordinateRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/coordinate/update",
-    about: "Update a node's coordinate; the change becomes visible after a few seconds",
+    description: "Update a node's coordinate; the change becomes visible after a few seconds",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, Segment, Coord"),
-    answers: {
+    responses: {
       200: "The update was accepted",
       400: "The request body is invalid",
       500: "The coordinate is invalid",

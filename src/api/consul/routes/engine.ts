@@ -29,7 +29,7 @@ export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as cons
   (method) => ({
     method,
     path: "/v1/engine/*path" as const,
-    about: SUMMARIES[method],
+    description: SUMMARIES[method],
     parameters: [
       pathParam("path", "The Engine API path without the version prefix, such as services/create"),
       queryParam("token", "text", "The ACL token for the request"),
@@ -50,7 +50,7 @@ export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as cons
     ],
     body:
       method === "POST" ? jsonBody("The request body defined by the Docker Engine API") : NO_BODY,
-    answers: {
+    responses: {
       200: "The response defined by the Docker Engine API. Errors are objects with a `message` field",
       403: "The caller is not allowed to administer the swarm",
     },
@@ -131,16 +131,17 @@ async function authorizeEngineRequest(
 ): Promise<string> {
   if (!config.accessControl) return token;
   try {
-    const may = await access.authorizer(token);
-    const isAllowed = may.allowsGlobal(
+    const authorizer = await access.authorizer(token);
+    const isAllowed = authorizer.allowsGlobal(
       "operator",
       method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write",
     );
     // An agent outside a cluster has no servers to consult, so `agent:write` is enough to change
     // its membership.
     requirePermission(
-      may,
-      isAllowed || (MEMBERSHIP_PATHS.has(path) && may.allows("agent", config.nodeName, "write")),
+      authorizer,
+      isAllowed ||
+        (MEMBERSHIP_PATHS.has(path) && authorizer.allows("agent", config.nodeName, "write")),
     );
     return token;
   } catch (error) {

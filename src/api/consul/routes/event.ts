@@ -24,7 +24,7 @@ import { jsonResponse, type RouteResponse } from "../route-response.ts";
 const PAYLOAD: BodyRule = {
   kind: "collect",
   type: "application/octet-stream",
-  about: "The event payload. The name and payload together are limited to about 400 bytes",
+  description: "The event payload. The name and payload together are limited to about 400 bytes",
   limit: () => ({ announced: MAX_EVENT_BODY_BYTES, collected: MAX_EVENT_BODY_BYTES }),
   tooLarge: (size, limit) => `Request body(${size} bytes) too large, max size: ${limit} bytes.`,
 };
@@ -34,7 +34,7 @@ export const eventRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/event/fire/*name",
-    about: "Fire an event",
+    description: "Fire an event",
     parameters: [
       pathParam("name", "The event's name"),
       queryParam(
@@ -55,7 +55,7 @@ export const eventRoutes: readonly Route[] = [
       ...WRITE_PARAMETERS,
     ],
     body: PAYLOAD,
-    answers: {
+    responses: {
       200: "The event",
       400: "The name is missing",
       500: "A filter is invalid, or the event is too large",
@@ -78,14 +78,14 @@ export const eventRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/event/list",
-    about:
+    description:
       "List the recent events that this agent received; the index is derived from the latest event's ID and is not monotonic",
     parameters: [
       queryParam("name", "text", "Only events with this name"),
       ...READ_PARAMETERS.filter(({ name }) => ["index", "wait", "pretty"].includes(name)),
     ],
     body: NO_BODY,
-    answers: { 200: "A list of events, oldest first", 400: "A parameter is invalid" },
+    responses: { 200: "A list of events, oldest first", 400: "A parameter is invalid" },
     async handle(call, context) {
       const { minIndex, maxWaitMs } = parseWaitOptions(call, context);
       const known = minIndex === 0 ? 0n : parseEventIndex(call);

@@ -111,20 +111,14 @@ interface ChecksRoute {
   ) => Promise<ReadResponse<readonly Check[]>>;
 }
 
-function createChecksRoute({
-  path,
-  description: about,
-  parameters,
-  missing,
-  read,
-}: ChecksRoute): Route {
+function createChecksRoute({ path, description, parameters, missing, read }: ChecksRoute): Route {
   return {
     method: "GET",
     path,
-    about,
+    description,
     parameters,
     body: NO_BODY,
-    answers: { 200: "A list of checks", 400: "A parameter is invalid" },
+    responses: { 200: "A list of checks", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
@@ -140,17 +134,17 @@ function createChecksRoute({
   };
 }
 
-function createInstancesRoute(path: Route["path"], about: string, connect: boolean): Route {
+function createInstancesRoute(path: Route["path"], description: string, connect: boolean): Route {
   return {
     method: "GET",
     path,
-    about,
+    description,
     parameters: [
       queryParam("passing", "boolean", "Only instances whose checks are all passing"),
       ...INSTANCE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list of instances, each with its node, service and checks",
       400: "A parameter is invalid",
     },

@@ -24,7 +24,7 @@ export const instanceRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/health/services",
-    about:
+    description:
       "List the instances of all services with their checks; X-Kvorum-Total is the total count and X-Kvorum-Next is the cursor for the next page",
     parameters: [
       queryParam(
@@ -45,7 +45,7 @@ export const instanceRoutes: readonly Route[] = [
       ...READ_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list of instances, each with its node, service and checks",
       400: "A parameter is invalid",
       500: "The filter is invalid",

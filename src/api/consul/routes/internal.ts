@@ -21,10 +21,10 @@ export const internalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/nodes",
-    about: "List the nodes with their services and checks",
+    description: "List the nodes with their services and checks",
     parameters: [FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of nodes with services and checks", 500: "The filter is invalid" },
+    responses: { 200: "A list of nodes with services and checks", 500: "The filter is invalid" },
     handle(call, context) {
       const options = readOptions(call, context);
       rejectNamespace(call);
@@ -37,10 +37,10 @@ export const internalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/node/*node",
-    about: "Read a node with its services and checks",
+    description: "Read a node with its services and checks",
     parameters: [pathParam("node", "The node's name"), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The node with services and checks", 404: "No such node" },
+    responses: { 200: "The node with services and checks", 404: "No such node" },
     handle(call, context) {
       const options = readOptions(call, context);
       rejectNamespace(call);
@@ -59,10 +59,10 @@ export const internalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/services",
-    about: "Summarize each service: instances, check counts by status, and tags",
+    description: "Summarize each service: instances, check counts by status, and tags",
     parameters: [FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of services", 500: "The filter is invalid" },
+    responses: { 200: "A list of services", 500: "The filter is invalid" },
     handle(call, context) {
       rejectNamespace(call);
       const options = readOptions(call, context);

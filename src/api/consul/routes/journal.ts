@@ -35,7 +35,7 @@ export const journalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/journal",
-    about:
+    description:
       "List recent cluster events as observed by one server: elections, membership, checks, deployments and key writes",
     parameters: [
       queryParam("follow", "presence", "Stream new events as they occur (text/event-stream)"),
@@ -63,7 +63,7 @@ export const journalRoutes: readonly Route[] = [
       queryParam("token", "text", "The ACL token. Only events that it can read are returned"),
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields",
       400: "A parameter is invalid",
     },

@@ -38,15 +38,15 @@ export const keyringRoutes: readonly Route[] = [
 function createKeyringRoute(
   method: "GET" | "POST" | "PUT" | "DELETE",
   operation: KeyringOperation,
-  about: string,
+  description: string,
 ): Route {
   return {
     method,
     path: "/v1/operator/keyring",
-    about,
+    description,
     parameters: PARAMETERS,
     body: method === "GET" ? NO_BODY : jsonBody("Key"),
-    answers: {
+    responses: {
       200:
         method === "GET"
           ? "The keys of each pool, with the number of members that have each key installed and as primary"
@@ -69,17 +69,17 @@ function createKeyringRoute(
         ]);
       }
       const options = { datacenter: "", token: call.token };
-      const answers = await context.backend.call("Operator.Keyring", {
+      const responses = await context.backend.call("Operator.Keyring", {
         operation,
         key: Buffer.from(text, "base64"),
         relayFactor,
         localOnly,
         options,
       });
-      const failures = answers.flatMap(formatFailures);
+      const failures = responses.flatMap(formatFailures);
       if (failures.length > 0) throw combineErrors(failures);
       return operation === "list"
-        ? jsonResponse(writeKeyringResponses(answers))
+        ? jsonResponse(writeKeyringResponses(responses))
         : emptyResponse(200);
     },
   };

@@ -49,7 +49,7 @@ const RAW_HEADERS = [
 export const kvGet: Route = {
   method: "GET",
   path: "/v1/kv/*key",
-  about: "Read a key, or list the entries or key names under a prefix",
+  description: "Read a key, or list the entries or key names under a prefix",
   parameters: [
     KEY,
     queryParam("recurse", "presence", "Return all entries with this prefix"),
@@ -73,7 +73,7 @@ export const kvGet: Route = {
     ...READ_PARAMETERS,
   ],
   body: NO_BODY,
-  answers: {
+  responses: {
     200: "A list of entries, a list of names, or the value",
     400: "A parameter is invalid",
     404: "No such key",
@@ -166,7 +166,7 @@ function entryResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse
 export const kvPut: Route = {
   method: "PUT",
   path: "/v1/kv/*key",
-  about: "Create or update a key",
+  description: "Create or update a key",
   parameters: [
     KEY,
     queryParam("flags", "integer", "An opaque number to store with the key, up to 2^64-1"),
@@ -182,7 +182,7 @@ export const kvPut: Route = {
   body: {
     kind: "collect",
     type: "application/octet-stream",
-    about: "The value",
+    description: "The value",
     limit: ({ kvMaxValueBytes }) => ({
       announced: kvMaxValueBytes,
       collected: kvMaxValueBytes * CHUNKED_VALUE_LIMIT_FACTOR,
@@ -190,7 +190,7 @@ export const kvPut: Route = {
     tooLarge: (size, limit) =>
       `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`,
   },
-  answers: {
+  responses: {
     200: "true if the key was written, otherwise false",
     400: "A parameter is invalid",
     413: "The value is too large",
@@ -212,7 +212,7 @@ export const kvPut: Route = {
 export const kvDelete: Route = {
   method: "DELETE",
   path: "/v1/kv/*key",
-  about: "Delete a key or all keys under a prefix",
+  description: "Delete a key or all keys under a prefix",
   parameters: [
     KEY,
     queryParam("recurse", "presence", "Delete all keys with this prefix"),
@@ -220,7 +220,7 @@ export const kvDelete: Route = {
     ...WRITE_PARAMETERS,
   ],
   body: NO_BODY,
-  answers: {
+  responses: {
     200: "true if the key was deleted or did not exist, otherwise false",
     400: "A parameter is invalid",
   },

@@ -17,7 +17,8 @@ export const uiListRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/list/*of",
-    about: "Search, sort and paginate services, nodes, keys, deployments or tasks for the web UI",
+    description:
+      "Search, sort and paginate services, nodes, keys, deployments or tasks for the web UI",
     parameters: [
       pathParam("of", "services, nodes, keys, deployments or tasks"),
       queryParam("search", "text", "Words that each row must contain, ignoring case"),
@@ -37,7 +38,7 @@ export const uiListRoutes: readonly Route[] = [
       ...READ_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "Total, Found, Counts by status, Rows",
       400: "A parameter is invalid",
       404: "No such list",
@@ -101,7 +102,7 @@ function paginate(
     Total: rows.length,
     Found: found.length,
     Counts: counts,
-    Rows: ordered.slice(offset, offset + limit).map((row) => row.shown()),
+    Rows: ordered.slice(offset, offset + limit).map((row) => row.toJson()),
   };
 }
 

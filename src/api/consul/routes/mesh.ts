@@ -133,11 +133,11 @@ type Handle = (call: Call, context: RouteContext) => RouteResponse | Promise<Rou
 function createMeshRoute(
   method: Route["method"],
   path: Route["path"],
-  about: string,
+  description: string,
   parameters: readonly Parameter[],
   handle: Handle,
 ): Route {
-  const answers = {
+  const responses = {
     200: "The response that Consul returns with Connect disabled",
     404: "Not found",
     500: "The service mesh is not supported",
@@ -145,10 +145,10 @@ function createMeshRoute(
   return {
     method,
     path,
-    about,
+    description,
     parameters,
     body: NO_BODY,
-    answers,
+    responses,
     async handle(call, context) {
       if (method === "GET") readOptions(call, context);
       return handle(call, context);

@@ -30,10 +30,10 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/operator/raft/configuration",
-    about: "List the servers of the cluster",
+    description: "List the servers of the cluster",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "Servers and the index of the configuration" },
+    responses: { 200: "Servers and the index of the configuration" },
     async handle(call, context) {
       return jsonResponse(
         writeRaftConfiguration(
@@ -47,14 +47,14 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "DELETE",
     path: "/v1/operator/raft/peer",
-    about: "Remove a server from the cluster",
+    description: "Remove a server from the cluster",
     parameters: [
       queryParam("id", "text", "The server's ID"),
       queryParam("address", "text", "The server's ip:port"),
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The server was removed",
       400: "Exactly one of id and address is required",
       500: "No such server",
@@ -80,13 +80,13 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/operator/kvorum/server",
-    about: "Add a server by address; it becomes a voter once it has caught up",
+    description: "Add a server by address; it becomes a voter once it has caught up",
     parameters: [
       queryParam("address", "text", "The server's RPC address, as ip:port"),
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The server's ID",
       400: "The address is missing",
       500: "The server is unreachable or cannot be added",
@@ -105,13 +105,13 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/operator/kvorum/transfer-leader",
-    about: "Transfer leadership to another server",
+    description: "Transfer leadership to another server",
     parameters: [
       queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"),
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: { 200: "true", 500: "No server can take over leadership" },
+    responses: { 200: "true", 500: "No server can take over leadership" },
     async handle(call, context) {
       await context.backend.call("Operator.RaftTransferLeader", {
         id: call.query.get("id"),
@@ -123,10 +123,10 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/operator/kvorum/raft",
-    about: "Query each server for its current Raft state",
+    description: "Query each server for its current Raft state",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list of ID, Node, Address, Voter. Servers that respond also have Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs",
     },
     async handle(call, context) {
@@ -139,7 +139,7 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/operator/kvorum/trace",
-    about: "Trace the next write through the leader's Raft log",
+    description: "Trace the next write through the leader's Raft log",
     parameters: [
       queryParam(
         "wait",
@@ -149,7 +149,7 @@ export const operatorRoutes: readonly Route[] = [
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "Index, Term, Bytes, Batch, and the milliseconds until the entry was synced, replicated, committed and applied",
       204: "No write occurred before the timeout",
     },
@@ -167,10 +167,10 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/operator/autopilot/configuration",
-    about: "Read the autopilot configuration",
+    description: "Read the autopilot configuration",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The autopilot configuration" },
+    responses: { 200: "The autopilot configuration" },
     async handle(call, context) {
       return jsonResponse(
         writeAutopilotConfig(
@@ -184,7 +184,7 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/operator/autopilot/configuration",
-    about: "Replace the autopilot configuration; omitted fields are set to zero",
+    description: "Replace the autopilot configuration; omitted fields are set to zero",
     parameters: [
       queryParam(
         "cas",
@@ -196,7 +196,7 @@ export const operatorRoutes: readonly Route[] = [
     body: jsonBody(
       "CleanupDeadServers, LastContactThreshold, MaxTrailingLogs, MinQuorum, ServerStabilizationTime",
     ),
-    answers: {
+    responses: {
       200: "true if the configuration was written, otherwise false",
       400: "The request body or cas is invalid",
     },
@@ -217,10 +217,10 @@ export const operatorRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/operator/autopilot/health",
-    about: "Get the health of the servers",
+    description: "Get the health of the servers",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "All servers are healthy", 429: "At least one server is unhealthy" },
+    responses: { 200: "All servers are healthy", 429: "At least one server is unhealthy" },
     async handle(call, context) {
       const health = await context.backend.call("Operator.AutopilotHealth", {
         options: readOptions(call, context),

@@ -12,7 +12,7 @@ export const profileRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/debug/pprof/*profile",
-    about: "Capture a V8 profile of the agent as JSON; requires enable_debug",
+    description: "Capture a V8 profile of the agent as JSON; requires enable_debug",
     parameters: [
       pathParam(
         "profile",
@@ -25,7 +25,7 @@ export const profileRoutes: readonly Route[] = [
       ),
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The profile",
       401: "enable_debug is off",
       404: "The profile name is unknown",

@@ -43,10 +43,10 @@ export const queryRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/query",
-    about: "List the prepared queries",
+    description: "List the prepared queries",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of queries" },
+    responses: { 200: "A list of queries" },
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
@@ -61,10 +61,10 @@ export const queryRoutes: readonly Route[] = [
   {
     method: "POST",
     path: "/v1/query",
-    about: "Create a prepared query",
+    description: "Create a prepared query",
     parameters: WRITE_PARAMETERS,
     body: BODY,
-    answers: {
+    responses: {
       200: "The query's ID",
       400: "The request body is invalid",
       500: "A field is invalid",
@@ -81,10 +81,10 @@ export const queryRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/query/*query",
-    about: "Read a prepared query, or execute or explain it by id or name",
+    description: "Read a prepared query, or execute or explain it by id or name",
     parameters: [QUERY, LIMIT, CONNECT, NEAR, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "A list containing the query. With /execute, its results; with /explain, the query as it would be executed",
       404: "No such query",
     },
@@ -110,10 +110,10 @@ export const queryRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/query/*query",
-    about: "Update a prepared query",
+    description: "Update a prepared query",
     parameters: [QUERY, ...WRITE_PARAMETERS],
     body: BODY,
-    answers: {
+    responses: {
       200: "The query was updated",
       400: "The request body is invalid",
       500: "A field is invalid, or the query does not exist",
@@ -135,10 +135,10 @@ export const queryRoutes: readonly Route[] = [
   {
     method: "DELETE",
     path: "/v1/query/*query",
-    about: "Delete a prepared query",
+    description: "Delete a prepared query",
     parameters: [QUERY, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The query was deleted", 500: "No such query" },
+    responses: { 200: "The query was deleted", 500: "No such query" },
     async handle(call, context) {
       rejectSubresourceWrite(call);
       await context.backend.call("Query.Delete", {
@@ -151,20 +151,21 @@ export const queryRoutes: readonly Route[] = [
   {
     method: "OPTIONS",
     path: "/v1/query/*query",
-    about: "List the allowed methods; unlike other endpoints, the response body is an empty object",
+    description:
+      "List the allowed methods; unlike other endpoints, the response body is an empty object",
     parameters: [QUERY],
     body: NO_BODY,
-    answers: { 200: "{}" },
+    responses: { 200: "{}" },
     handle: (call): RouteResponse =>
       jsonResponse("{}", ["Allow", `OPTIONS,${getAllowedMethods(call)}`]),
   },
   {
     method: "*",
     path: "/v1/query/*query",
-    about: "Reject other methods; unlike other endpoints, the Allow header omits OPTIONS",
+    description: "Reject other methods; unlike other endpoints, the Allow header omits OPTIONS",
     parameters: [QUERY],
     body: NO_BODY,
-    answers: { 405: "The method is not allowed" },
+    responses: { 405: "The method is not allowed" },
     handle(call): RouteResponse {
       throw new MethodNotAllowedError(call.method, getAllowedMethods(call));
     },

@@ -31,12 +31,12 @@ export const sessionRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/session/create",
-    about: "Create a session",
+    description: "Create a session",
     parameters: WRITE_PARAMETERS,
     body: jsonBody(
       "Name, Node, LockDelay, Behavior, TTL, NodeChecks, ServiceChecks; all are optional",
     ),
-    answers: {
+    responses: {
       200: "The session's ID",
       400: "The request body is invalid",
       500: "A field is invalid",
@@ -58,10 +58,10 @@ export const sessionRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/session/destroy/*session",
-    about: "Destroy a session",
+    description: "Destroy a session",
     parameters: [SESSION, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "true, even if the session did not exist" },
+    responses: { 200: "true, even if the session did not exist" },
     async handle(call, context) {
       rejectNamespace(call);
       await context.backend.call("Session.Destroy", {
@@ -74,10 +74,10 @@ export const sessionRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/session/renew/*session",
-    about: "Renew a session's TTL",
+    description: "Renew a session's TTL",
     parameters: [SESSION, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list containing the session", 404: "No such session" },
+    responses: { 200: "A list containing the session", 404: "No such session" },
     async handle(call, context) {
       readOptions(call, context); // Invalid read options are rejected on writes too.
       rejectNamespace(call);
@@ -94,10 +94,10 @@ export const sessionRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/session/info/*session",
-    about: "Read a session",
+    description: "Read a session",
     parameters: [SESSION, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list containing the session, or an empty list" },
+    responses: { 200: "A list containing the session, or an empty list" },
     handle(call, context) {
       const options = readOptions(call, context);
       rejectNamespace(call);
@@ -111,10 +111,10 @@ export const sessionRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/session/node/*node",
-    about: "List the sessions of a node",
+    description: "List the sessions of a node",
     parameters: [pathParam("node", "The node's name"), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of sessions" },
+    responses: { 200: "A list of sessions" },
     handle(call, context) {
       const options = readOptions(call, context);
       rejectNamespace(call);
@@ -128,10 +128,10 @@ export const sessionRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/session/list",
-    about: "List all sessions",
+    description: "List all sessions",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of sessions" },
+    responses: { 200: "A list of sessions" },
     handle(call, context) {
       const options = readOptions(call, context);
       rejectNamespace(call);

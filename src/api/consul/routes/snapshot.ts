@@ -11,13 +11,13 @@ export const snapshotRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/snapshot",
-    about: "Save a snapshot of the cluster state",
+    description: "Save a snapshot of the cluster state",
     parameters: [
       DC,
       queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
     ],
     body: NO_BODY,
-    answers: { 200: "A gzipped archive with checksums" },
+    responses: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
       const { chunks, meta } = await context.backend.saveSnapshot({
         options: snapshotOptions(call, context),
@@ -28,10 +28,10 @@ export const snapshotRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/snapshot",
-    about: "Replace the cluster state with a snapshot",
+    description: "Replace the cluster state with a snapshot",
     parameters: [DC],
-    body: { kind: "stream", about: "A snapshot archive from GET /v1/snapshot" },
-    answers: {
+    body: { kind: "stream", description: "A snapshot archive from GET /v1/snapshot" },
+    responses: {
       200: "The snapshot was restored",
       500: "The archive is corrupt or is not a snapshot; the state is unchanged",
     },

@@ -10,10 +10,12 @@ export const statusRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/status/leader",
-    about: "Get the leader's address",
+    description: "Get the leader's address",
     parameters: [DC],
     body: NO_BODY,
-    answers: { 200: "The address as an ip:port string, or an empty string if there is no leader" },
+    responses: {
+      200: "The address as an ip:port string, or an empty string if there is no leader",
+    },
     async handle(call, context) {
       readOptions(call, context); // Only validates the options.
       return jsonResponse(
@@ -28,10 +30,10 @@ export const statusRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/status/peers",
-    about: "List the addresses of the Raft peers",
+    description: "List the addresses of the Raft peers",
     parameters: [DC],
     body: NO_BODY,
-    answers: { 200: "A list of ip:port" },
+    responses: { 200: "A list of ip:port" },
     async handle(call, context) {
       readOptions(call, context); // Only validates the options.
       return jsonResponse(

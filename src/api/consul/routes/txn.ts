@@ -15,17 +15,17 @@ export const txnRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/txn",
-    about: "Apply a list of operations atomically",
+    description: "Apply a list of operations atomically",
     parameters: READ_PARAMETERS,
     body: {
       kind: "collect",
       type: "application/json",
-      about: "A list of operations: KV, Node, Service, Check",
+      description: "A list of operations: KV, Node, Service, Check",
       limit: (config) => ({ announced: bodyLimit(config), collected: bodyLimit(config) }),
       tooLarge: (size, limit) =>
         `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`,
     },
-    answers: {
+    responses: {
       200: "The results. X-Kvorum-Warning is set if a modified node has a live agent",
       400: "The request body is invalid",
       409: "The transaction was rolled back; the body lists the errors",

@@ -24,7 +24,7 @@ export const watchRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/watch",
-    about:
+    description:
       "Watch many reads on one connection; sends a server-sent event with each initial result and each change",
     parameters: [
       queryParam(
@@ -37,11 +37,11 @@ export const watchRoutes: readonly Route[] = [
         name: "Last-Event-ID",
         in: "header",
         kind: "text",
-        about: `Resume after this event \`id\`. Only streams with up to ${MAX_RESUMABLE_WATCHES} reads have event IDs; in larger streams, set \`index\` on each read`,
+        description: `Resume after this event \`id\`. Only streams with up to ${MAX_RESUMABLE_WATCHES} reads have event IDs; in larger streams, set \`index\` on each read`,
       },
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "Events `change`; `refused` for a read that has ended; `retrying` and `resumed` around a temporary failure. Each has `Watch` (the read as requested), `Status`, `Index` and `Body`, and `Encoding` if the body is base64. `end` disconnects a slow client",
       400: "A parameter is invalid",
     },

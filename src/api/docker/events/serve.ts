@@ -20,7 +20,7 @@ import { parseEngineTimestamp } from "./time.ts";
 export async function serveEvents(
   context: EngineApiContext,
   response: ServerResponse,
-  { query, facts }: { readonly query: string; readonly facts: ApiServerInfo },
+  { query, serverInfo }: { readonly query: string; readonly serverInfo: ApiServerInfo },
 ): Promise<void> {
   const params = new URLSearchParams(query);
   const [since, until] = [
@@ -44,7 +44,7 @@ export async function serveEvents(
     since === undefined
       ? []
       : await getPastEvents(context, { ...span, since, until: isOver ? until : now });
-  response.writeHead(200, { ...apiHeaders(facts), "Content-Type": "application/json" });
+  response.writeHead(200, { ...apiHeaders(serverInfo), "Content-Type": "application/json" });
   response.flushHeaders();
   const emit = ({ event, at }: TimedEvent): void => {
     if (event["scope"] === "swarm" && !matchesEventFilters(event, wanted)) return;

@@ -35,13 +35,13 @@ export function isLogsRequest(method: string, path: string): boolean {
 export async function serveLogs(
   { port, platform }: EngineApiContext,
   response: ServerResponse,
-  { facts, ...call }: LogsCall & { readonly facts: ApiServerInfo },
+  { serverInfo, ...call }: LogsCall & { readonly serverInfo: ApiServerInfo },
 ): Promise<EngineResponse | undefined> {
   const disconnect = new AbortController();
   response.once("close", () => disconnect.abort());
   const logs = await readLogs(port, call, { signal: disconnect.signal, clock: platform.clock });
   if (!("chunks" in logs)) return logs;
-  response.writeHead(200, apiHeaders(facts));
+  response.writeHead(200, apiHeaders(serverInfo));
   response.flushHeaders();
   for await (const chunk of logs.chunks) {
     // If the client disconnects, the abort signal also ends the log stream.

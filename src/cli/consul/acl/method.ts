@@ -111,7 +111,7 @@ export const authMethodCreateCommand: Command = {
     if (flags.string("type") === "") return failCommand(terminal, "Missing required '-type' flag");
     if (flags.string("name") === "") return failCommand(terminal, "Missing required '-name' flag");
     return withApiClient(
-      { flags, terminal, fault: "Failed to create new auth method" },
+      { flags, terminal, errorPrefix: "Failed to create new auth method" },
       async (client) =>
         writeAclResource(
           client,
@@ -219,7 +219,7 @@ export const bindingRuleCreateCommand: Command = {
       Object.entries(RULE_FIELDS).map(([flag, name]) => [name, flags.string(flag)]),
     );
     return withApiClient(
-      { flags, terminal, fault: "Failed to create new binding rule" },
+      { flags, terminal, errorPrefix: "Failed to create new binding rule" },
       (client) =>
         writeAclResource(
           client,

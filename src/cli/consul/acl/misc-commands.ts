@@ -40,13 +40,16 @@ export const setAgentTokenCommand: Command = {
       return failCommand(terminal, "Error! Missing TYPE and TOKEN arguments");
     if (token === undefined) return failCommand(terminal, "Error! Missing TOKEN argument");
     if (!AGENT_TOKEN_TYPES.has(kind)) return failCommand(terminal, "Unknown token type");
-    return withApiClient({ flags, terminal, fault: "Failed to set ACL token" }, async (client) => {
-      await client.ask("PUT", `/v1/agent/token/${kind === "master" ? "agent_master" : kind}`, {
-        body: writeJson({ Token: await readSecretArgument(token, terminal) }),
-      });
-      terminal.print(`ACL token ${JSON.stringify(kind)} set successfully`);
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Failed to set ACL token" },
+      async (client) => {
+        await client.ask("PUT", `/v1/agent/token/${kind === "master" ? "agent_master" : kind}`, {
+          body: writeJson({ Token: await readSecretArgument(token, terminal) }),
+        });
+        terminal.print(`ACL token ${JSON.stringify(kind)} set successfully`);
+        return 0;
+      },
+    );
   },
 };
 
@@ -70,7 +73,7 @@ export const translateRulesCommand: Command = {
     const [input] = flags.rest;
     if (input === undefined) return failCommand(terminal, "Missing required argument: RULES");
     return withApiClient(
-      { flags, terminal, fault: "Failed to translate rules" },
+      { flags, terminal, errorPrefix: "Failed to translate rules" },
       async (client) => {
         const byToken = flags.bool("token-accessor") || flags.bool("token-secret");
         const response = byToken
@@ -123,7 +126,7 @@ export const loginCommand: Command = {
       if (flags.string(name) === "")
         return failCommand(terminal, `Missing required '-${name}' flag`);
     }
-    return withApiClient({ flags, terminal, fault: "Error logging in" }, async (client) => {
+    return withApiClient({ flags, terminal, errorPrefix: "Error logging in" }, async (client) => {
       const bearer = (
         await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)
       ).trim();
@@ -150,7 +153,7 @@ export const logoutCommand: Command = {
   help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Error destroying token" }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: "Error destroying token" }, async (client) => {
       await client.ask("POST", "/v1/acl/logout");
       return 0;
     }),

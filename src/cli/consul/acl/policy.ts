@@ -69,7 +69,7 @@ export const policyCreate: Command = {
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
     return withApiClient(
-      { flags, terminal, fault: "Failed to create new policy" },
+      { flags, terminal, errorPrefix: "Failed to create new policy" },
       async (client) => {
         const rules = await readTextArgument(flags.string("rules"), terminal);
         const body = {

@@ -106,7 +106,7 @@ export function createAclListCommand(
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG],
     run: (flags, terminal) =>
       withApiClient(
-        { flags, terminal, fault: `Failed to retrieve the ${kind.name} list` },
+        { flags, terminal, errorPrefix: `Failed to retrieve the ${kind.name} list` },
         async (client) => {
           printAll(toObjectList(await client.json("GET", kind.listPath)), { flags, terminal });
           return 0;
@@ -132,8 +132,9 @@ export function createAclReadCommand(
       const error = path === undefined ? validateSelector(kind, flags) : undefined;
       if (error !== undefined) return failCommand(terminal, error);
       if (path !== undefined)
-        return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, (client) =>
-          readAclResource(client, kind, path, { flags, terminal }),
+        return withApiClient(
+          { flags, terminal, errorPrefix: `Error reading ${kind.name}` },
+          (client) => readAclResource(client, kind, path, { flags, terminal }),
         );
       return withResourceKey({ flags, terminal }, kind, (client, key) =>
         readAclResource(client, kind, `${kind.itemPath}/${encodeURIComponent(key)}`, {
@@ -209,15 +210,18 @@ export function withResourceKey(
   kind: AclResourceKind,
   task: (client: Client, key: string) => Promise<number>,
 ): Promise<number> {
-  return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, async (client) => {
-    let key: string;
-    try {
-      key = await resolveResourceKey(client, kind, flags);
-    } catch (error) {
-      return reportCommandError(error, `Error determining ${kind.name} ID`, terminal);
-    }
-    return task(client, key);
-  });
+  return withApiClient(
+    { flags, terminal, errorPrefix: `Error reading ${kind.name}` },
+    async (client) => {
+      let key: string;
+      try {
+        key = await resolveResourceKey(client, kind, flags);
+      } catch (error) {
+        return reportCommandError(error, `Error determining ${kind.name} ID`, terminal);
+      }
+      return task(client, key);
+    },
+  );
 }
 
 const capitalize = (text: string): string => `${text[0]?.toUpperCase()}${text.slice(1)}`;

@@ -64,7 +64,7 @@ export const roleCreate: Command = {
         terminal,
         "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once",
       );
-    return withApiClient({ flags, terminal, fault: "Failed to create new role" }, (client) =>
+    return withApiClient({ flags, terminal, errorPrefix: "Failed to create new role" }, (client) =>
       writeAclResource(
         client,
         ROLE,

@@ -144,13 +144,15 @@ export const tokenCreate: Command = {
       Local: flags.bool("local"),
       ...grants,
     });
-    return withApiClient({ flags, terminal, fault: "Failed to create new token" }, async (client) =>
-      writeAclResource(
-        client,
-        TOKEN_RESOURCE_KIND,
-        { path: TOKEN_RESOURCE_KIND.itemPath, body: await body() },
-        { flags, terminal },
-      ),
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Failed to create new token" },
+      async (client) =>
+        writeAclResource(
+          client,
+          TOKEN_RESOURCE_KIND,
+          { path: TOKEN_RESOURCE_KIND.itemPath, body: await body() },
+          { flags, terminal },
+        ),
     );
   },
 };

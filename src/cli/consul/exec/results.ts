@@ -16,7 +16,7 @@ const KEY = /^(.+)\/(ack|exit|out\/[0-9a-f]+)$/;
 export async function* watchJobResults(
   kv: KvClient,
   {
-    directory: folder,
+    directory,
     waitMs,
     signal,
   }: { readonly directory: string; readonly waitMs: number; readonly signal: AbortSignal },
@@ -24,7 +24,7 @@ export async function* watchJobResults(
   const seen = new Set<string>();
   let index: string | undefined;
   while (!signal.aborted) {
-    const { value: keys, index: newest } = await kv.keys(folder, "", {
+    const { value: keys, index: newest } = await kv.keys(directory, "", {
       wait: formatDurationMs(waitMs),
       signal,
       ...(index === undefined ? {} : { index }),
@@ -34,7 +34,7 @@ export async function* watchJobResults(
     for (const key of keys) {
       if (seen.has(key)) continue;
       seen.add(key);
-      const [, node, what] = KEY.exec(key.slice(folder.length)) ?? [];
+      const [, node, what] = KEY.exec(key.slice(directory.length)) ?? [];
       if (node === undefined || what === undefined) continue; // This key is the job specification.
       const result =
         what === "ack"

@@ -12,7 +12,7 @@ export interface AclBackends {
   /** The backend for the agent's own operations. */
   readonly own: Backend;
   /** The backend for HTTP and DNS requests. */
-  readonly asked: Backend;
+  readonly api: Backend;
   /** `undefined` if ACLs are disabled. */
   readonly access: AgentAccess | undefined;
   guardReads(reads: LocalReads): LocalReads;
@@ -33,7 +33,7 @@ export async function createAclBackends({
 }: AclBackendsDeps): Promise<AclBackends> {
   const { access, datacenter, nodeName, server, dataDir } = config;
   if (!access.enabled)
-    return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };
+    return { own: backend, api: backend, access: undefined, guardReads: (reads) => reads };
   const stored = new TokenFile({
     files: platform.files,
     directory: dataDir,
@@ -47,7 +47,7 @@ export async function createAclBackends({
   const requested = withToken(backend, () => tokens.forRequests);
   return {
     own: withToken(backend, () => tokens.forAgent),
-    asked: requested,
+    api: requested,
     access: new AgentAccess({
       config: access,
       tokens,

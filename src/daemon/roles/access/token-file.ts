@@ -23,11 +23,11 @@ export class TokenFile {
 
   constructor({
     files,
-    directory: folder,
+    directory,
     isOn,
   }: { readonly files: Files; readonly directory: string; readonly isOn: boolean }) {
     this.#files = files;
-    this.#dataDir = isOn ? folder : "";
+    this.#dataDir = isOn ? directory : "";
   }
 
   async load(): Promise<Partial<AgentTokens>> {

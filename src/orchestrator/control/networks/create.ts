@@ -71,7 +71,7 @@ function listAllocationWarnings(
     cluster &&
     allocateNetwork(network, { rows: () => listRows(view.networks) }, { cluster, nodes });
   if (allocated === undefined) return [];
-  if ("fault" in allocated) return [`Tasks on this network have to wait: ${allocated.fault}`];
+  if ("error" in allocated) return [`Tasks on this network have to wait: ${allocated.error}`];
   return allocated.ipam.Config.flatMap(({ Subnet = "" }) => {
     const subnet = parseCidr(Subnet);
     const node = listRows(view.nodes).find(({ status }) => containsAddress(subnet, status.address));

@@ -51,7 +51,7 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
   if (RestartPolicy !== undefined) checkRestart(RestartPolicy);
   for (const text of Placement?.Constraints ?? []) {
     const constraint = parseConstraint(text);
-    if ("fault" in constraint) throw rpcError("Unknown", constraint.fault);
+    if ("error" in constraint) throw rpcError("Unknown", constraint.error);
   }
   if (ContainerSpec === undefined) throw invalidArgumentError("TaskSpec: missing runtime");
   checkReferences(

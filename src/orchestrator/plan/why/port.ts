@@ -26,7 +26,7 @@ export interface PortQuery {
    * Returns why a published port such as `8080/tcp` is closed on that node, or an empty string if
    * it is open.
    */
-  fault(port: string): string;
+  getPortError(port: string): string;
 }
 
 /**
@@ -120,7 +120,7 @@ function formatNodeAddress({ status }: NodeRow): string {
 function summarizePort(
   port: PortConfig,
   backends: readonly ExplainedTask[],
-  { node, fault, service }: PortQuery,
+  { node, getPortError, service }: PortQuery,
 ): string {
   const { PublishedPort, Protocol = "tcp" } = port;
   const here = node?.description?.Hostname || node?.id;
@@ -139,7 +139,7 @@ function summarizePort(
         : `such as ${nodes.slice(0, MAX_NAMED_NODES).join(", ")}`;
     return `${at} is ${here === undefined ? "open" : `closed on ${here}: since ${why}, it is open`} only on nodes with a task, ${elsewhere}`;
   }
-  const closed = fault(`${PublishedPort}/${Protocol}`);
+  const closed = getPortError(`${PublishedPort}/${Protocol}`);
   if (closed !== "")
     return `${at} is closed on ${here}: ${closed}. Free it, or use another node: ${describeBackends(backends)}`;
   return `${at} of ${here ?? "every node"} ${describeBackends(backends)}`;

@@ -126,7 +126,7 @@ const NODE_LABEL = "node.labels.";
 
 function constraintRemedy(text: string, names: string): string {
   const constraint = parseConstraint(text);
-  if ("fault" in constraint) return `Correct the constraint ${text}: ${constraint.fault}`;
+  if ("error" in constraint) return `Correct the constraint ${text}: ${constraint.error}`;
   const { key, equal, value } = constraint;
   if (!key.toLowerCase().startsWith(NODE_LABEL))
     return `Change the constraint ${text}, or add a node that meets it`;

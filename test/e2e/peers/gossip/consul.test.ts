@@ -184,7 +184,7 @@ describe("interoperability with a real Consul LAN pool", () => {
       const listed = await us.gossip.keys.list();
       return (
         listed.nodes === 2 &&
-        listed.answers === 2 &&
+        listed.responseCount === 2 &&
         [...listed.keys.values()].every((count) => count === 2) &&
         listed
       );
@@ -192,7 +192,7 @@ describe("interoperability with a real Consul LAN pool", () => {
     assert.deepEqual([...keys.keys()].sort(), [KEY, second].sort());
     await until("both members use the new key", async () => {
       const used = await us.gossip.keys.use(Buffer.from(second, "base64"));
-      return used.answers === 2 && used.errors === 0;
+      return used.responseCount === 2 && used.errors === 0;
     });
     const line = new RegExp(`${second.replaceAll("+", "\\+")} \\[2/2\\]`);
     await until("Consul lists the new key", async () =>

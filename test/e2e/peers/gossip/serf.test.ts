@@ -131,7 +131,7 @@ describe("interoperability with real Serf agents", () => {
     assert.deepEqual(Acks, ["us"]);
     assert.deepEqual(Responses, { us: "who from us" });
     const filters = [{ kind: "nodes", names: ["one"] } as const];
-    const answers = await until("Serf responds before the deadline", async () => {
+    const responseCount = await until("Serf responds before the deadline", async () => {
       const received = new Map<string, string>();
       for await (const { from, ack, payload } of us.gossip.query({
         name: "ask",
@@ -145,7 +145,7 @@ describe("interoperability with real Serf agents", () => {
       }
       return received.size > 0 && received;
     });
-    assert.deepEqual([...answers], [["one", "one says so"]]);
+    assert.deepEqual([...responseCount], [["one", "one says so"]]);
     await until("all live nodes are reachable", async () =>
       /Successfully contacted all live nodes/.test(await one.command("reachability")),
     );
@@ -303,12 +303,12 @@ describe("an encrypted pool with real serf agents", () => {
       async () => (await serf.statuses()).size === 2 && us.gossip.members().length === 2,
     );
     // Key changes use UDP queries, so retry if a datagram is lost.
-    const retryUntilBothRespond = <T extends { readonly answers: number }>(
+    const retryUntilBothRespond = <T extends { readonly responseCount: number }>(
       query: () => Promise<T>,
     ): Promise<T> =>
       until("both members respond", async () => {
         const result = await query();
-        return result.answers === 2 && result;
+        return result.responseCount === 2 && result;
       });
     const installed = await retryUntilBothRespond(() => us.gossip.keys.install(second));
     assert.deepEqual([installed.nodes, installed.errors], [2, 0]);

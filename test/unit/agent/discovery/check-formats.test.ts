@@ -72,10 +72,10 @@ describe("check output and wire formats", () => {
     assert.equal(truncateCheckOutput("abcdef", 6), "abcdef");
     assert.equal(truncateCheckOutput("abcdef", 4), "abcd ... (captured 4 of 6 bytes)");
     assert.equal(
-      formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 6 }),
+      formatCommandOutput({ retained: Buffer.from("ef"), totalBytes: 6 }),
       "Captured 2 of 6 bytes\n...\nef",
     );
-    assert.equal(formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 2 }), "ef");
+    assert.equal(formatCommandOutput({ retained: Buffer.from("ef"), totalBytes: 2 }), "ef");
   });
 
   it("selects the worst status of several checks", () => {

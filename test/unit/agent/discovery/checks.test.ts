@@ -81,7 +81,7 @@ describe("health checks", () => {
           ? new Promise(() => undefined)
           : Promise.resolve({
               exitCode: 0,
-              output: { kept: Buffer.alloc(0), totalBytes: 0 },
+              output: { retained: Buffer.alloc(0), totalBytes: 0 },
               timedOut: false,
             });
       },
@@ -149,7 +149,7 @@ describe("health checks", () => {
 
   it("maps script exit code 0 to passing, 1 to warning and others to critical", async () => {
     const codes = [0, 1, 2, undefined];
-    const output = { kept: Buffer.from("out\n"), totalBytes: 4 };
+    const output = { retained: Buffer.from("out\n"), totalBytes: 4 };
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
       run: async () => ({ exitCode: codes.shift(), output, timedOut: false }),
@@ -166,7 +166,7 @@ describe("health checks", () => {
   it("runs a Docker check through the exec API", async () => {
     const asked: string[] = [];
     const body = (text: string | Buffer) => ({
-      body: { kept: Buffer.from(text), totalBytes: text.length },
+      body: { retained: Buffer.from(text), totalBytes: text.length },
     });
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
@@ -200,7 +200,7 @@ describe("health checks", () => {
       web: async (url) => {
         const body = (text: string) => ({
           status: 200,
-          body: { kept: Buffer.from(text), totalBytes: text.length },
+          body: { retained: Buffer.from(text), totalBytes: text.length },
         });
         if (url.endsWith("/exec")) return body('{"Id":"e1"}');
         if (url.endsWith("/json"))

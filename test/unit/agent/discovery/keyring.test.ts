@@ -6,7 +6,7 @@ import { KvorumError } from "../../../../src/lib/util/errors.ts";
 
 const RESULT: KeyQueryResult = {
   nodes: 2,
-  answers: 2,
+  responseCount: 2,
   errors: 0,
   messages: new Map(),
   keys: new Map(),
@@ -94,7 +94,7 @@ describe("queryKeyring", () => {
       ["1/2 nodes reported failure", { b: "no" }],
     );
     assert.equal(
-      (await queryKeyring(pool({ answers: 1 }), QUERY)).error,
+      (await queryKeyring(pool({ responseCount: 1 }), QUERY)).error,
       "1/2 nodes reported success",
     );
   });

@@ -21,7 +21,7 @@ const IN = { enable: true, reason: "", token: "" };
 describe("agent registrations", () => {
   it("restores services, sidecars, checks and maintenance after a restart", async () => {
     const dataDir = await createTempDir();
-    const first = await startAgent({ folder: dataDir });
+    const first = await startAgent({ directory: dataDir });
     await first.agent.registerService(
       service("web", { port: 80, checks: [TTL], connect: { native: false, sidecar: service("") } }),
       KEEP_EXISTING_CHECKS,
@@ -32,7 +32,7 @@ describe("agent registrations", () => {
     await first.agent.serviceMaintenance("web", { ...IN, reason: "moving" });
     await first.agent[Symbol.asyncDispose]();
 
-    const { agent } = await startAgent({ folder: dataDir });
+    const { agent } = await startAgent({ directory: dataDir });
     assert.deepEqual(
       agent
         .services()
@@ -67,11 +67,11 @@ describe("agent registrations", () => {
 
   it("skips a corrupt registration file", async () => {
     const dataDir = await createTempDir();
-    const first = await startAgent({ folder: dataDir });
+    const first = await startAgent({ directory: dataDir });
     await first.agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
     await first.agent[Symbol.asyncDispose]();
     await writeFile(join(dataDir, "services", "0".repeat(64)), "{ torn");
-    const { agent } = await startAgent({ folder: dataDir });
+    const { agent } = await startAgent({ directory: dataDir });
     assert.equal(agent.services().length, 1);
   });
 
@@ -189,7 +189,7 @@ describe("sidecars", () => {
   });
 
   it("handles concurrent registrations and deregistrations without port conflicts", async () => {
-    const { agent } = await startAgent({ folder: await createTempDir() });
+    const { agent } = await startAgent({ directory: await createTempDir() });
     const register = (name: string) =>
       agent.registerService(
         service(name, { port: 80, connect: { native: false, sidecar: service("") } }),
@@ -283,11 +283,11 @@ describe("configured definitions", () => {
 
   it("overrides a persisted registration with the same ID", async () => {
     const dataDir = await createTempDir();
-    const first = await startAgent({ folder: dataDir });
+    const first = await startAgent({ directory: dataDir });
     await first.agent.registerService(service("web", { port: 1 }), KEEP_EXISTING_CHECKS);
     await first.agent[Symbol.asyncDispose]();
     const { agent } = await startAgent({
-      folder: dataDir,
+      directory: dataDir,
       definitions: { services: [web], checks: [] },
     });
     assert.equal(agent.service("web")?.service.port, 80);

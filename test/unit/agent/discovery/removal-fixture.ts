@@ -25,14 +25,14 @@ export class RemovalFixture {
   clockOffsetMs = 0;
   #agent: AgentFixture["agent"] | undefined;
 
-  constructor(folder: string) {
-    this.#dataDir = folder;
+  constructor(directory: string) {
+    this.#dataDir = directory;
   }
 
   static async create(): Promise<RemovalFixture> {
-    const folder = await mkdtemp(join(tmpdir(), "kvorum-removals-"));
-    directories.push(folder);
-    return new RemovalFixture(folder);
+    const directory = await mkdtemp(join(tmpdir(), "kvorum-removals-"));
+    directories.push(directory);
+    return new RemovalFixture(directory);
   }
 
   get agent(): AgentFixture["agent"] {
@@ -49,7 +49,7 @@ export class RemovalFixture {
     this.#agent = (
       await startAgent({
         clock: this.clock,
-        folder: this.#dataDir,
+        directory: this.#dataDir,
         backend: this.#backend,
         definitions,
       })

@@ -135,7 +135,7 @@ export async function startAgent(
     /** Replaces the fake catalog. */
     readonly backend?: Pick<Backend, "call">;
     readonly clock?: SteppedClock;
-    readonly folder?: string;
+    readonly directory?: string;
     readonly settings?: Partial<LocalAgentSettings>;
     readonly definitions?: LocalAgentOptions["definitions"];
     readonly members?: number;
@@ -146,12 +146,12 @@ export async function startAgent(
 ): Promise<AgentFixture> {
   const catalog = options.catalog ?? new OneNodeCatalog();
   const clock = options.clock ?? new SteppedClock();
-  const empty = { kept: Buffer.alloc(0), totalBytes: 0 };
+  const empty = { retained: Buffer.alloc(0), totalBytes: 0 };
   const agent = await LocalAgent.start({
     node: NODE,
     settings: { ...SETTINGS, ...options.settings },
     definitions: options.definitions ?? { services: [], checks: [] },
-    directory: options.folder ?? "",
+    directory: options.directory ?? "",
     backend: options.backend ?? catalog.backend,
     platform: {
       clock,

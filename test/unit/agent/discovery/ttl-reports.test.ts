@@ -18,7 +18,7 @@ const TTL = check({ ttlMs: 60_000 });
 describe("checks after an agent restart", () => {
   it("restores a TTL update for its remaining time and marks other checks critical", async () => {
     const dataDir = await createTempDir();
-    const first = await startAgent({ folder: dataDir });
+    const first = await startAgent({ directory: dataDir });
     await first.agent.registerService(
       service("web", { checks: [TTL, check({ ttlMs: 10_000, status: "passing" })] }),
       KEEP_EXISTING_CHECKS,
@@ -27,7 +27,7 @@ describe("checks after an agent restart", () => {
     await first.agent[Symbol.asyncDispose]();
 
     await first.clock.pass(50_000);
-    const { agent, clock } = await startAgent({ folder: dataDir, clock: first.clock });
+    const { agent, clock } = await startAgent({ directory: dataDir, clock: first.clock });
     const statuses = (): readonly string[] =>
       agent.checks().map(({ status, output }) => `${status} ${output}`.trim());
     assert.deepEqual(statuses().toSorted(), ["critical", "warning hm"]);
@@ -39,14 +39,14 @@ describe("checks after an agent restart", () => {
 
   it("restores the last TTL update after a crash or a wall clock change", async () => {
     const dataDir = await createTempDir();
-    const first = await startAgent({ folder: dataDir });
+    const first = await startAgent({ directory: dataDir });
     const { clock } = first;
     await first.agent.registerCheck({ ...TTL, id: "ttl", name: "ttl" });
     await first.agent.report("ttl", "passing", "first");
     await clock.pass(20_000);
     await first.agent.report("ttl", "passing", "second");
 
-    const afterCrash = await startAgent({ folder: dataDir, clock });
+    const afterCrash = await startAgent({ directory: dataDir, clock });
     const outputs = ({ agent }: typeof first): readonly string[] =>
       agent.checks("Status == passing").map(({ output }) => output);
     await clock.pass(59_000);
@@ -56,7 +56,7 @@ describe("checks after an agent restart", () => {
     await afterCrash.agent[Symbol.asyncDispose]();
 
     clock.wallShiftMs = -86_400_000;
-    const afterStop = await startAgent({ folder: dataDir, clock });
+    const afterStop = await startAgent({ directory: dataDir, clock });
     assert.deepEqual(outputs(afterStop), ["third"]);
     await clock.pass(60_000);
     assert.deepEqual(outputs(afterStop), []);
@@ -68,12 +68,12 @@ describe("checks after an agent restart", () => {
       services: [{ name: "db", check: { id: "db", ttl: "1m" } }],
       checks: [{ name: "disk", ttl: "1m" }],
     };
-    const first = await startAgent({ folder: sharedDir, definitions });
+    const first = await startAgent({ directory: sharedDir, definitions });
     for (const id of ["disk", "db"]) await first.agent.report(id, "warning", "hm");
     await first.agent[Symbol.asyncDispose]();
     await first.clock.pass(50_000);
     const { agent, clock } = await startAgent({
-      folder: sharedDir,
+      directory: sharedDir,
       clock: first.clock,
       definitions,
     });

@@ -73,7 +73,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
       await using engine = await MockEngine.start(directory);
       await using node = new TestNode(servers, {
         engine: breakEngine(engine),
-        folder: directory,
+        directory,
         clock,
         processes: true,
       });
@@ -92,7 +92,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   it("runs containers once the engine appears", async () => {
     await using _node = new TestNode(servers, {
       engine: `unix://${directory}/engine.sock`,
-      folder: directory,
+      directory,
       clock,
     });
     await clock.skipUntil("the outage is reported", () => reason() !== undefined);
@@ -103,7 +103,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
 
   it("keeps containers registered through a short outage", async () => {
     await using engine = await MockEngine.start(directory);
-    await using node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
+    await using node = new TestNode(servers, { engine: engine.url, directory, clock });
     const container = await runContainer();
     node.onDeregister = () => assert.fail("the task was deregistered");
     await engine.close();
@@ -120,7 +120,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
 
   it("withdraws the containers of a hung engine, and restores only those that survived", async () => {
     await using engine = await MockEngine.start(directory);
-    await using node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
+    await using node = new TestNode(servers, { engine: engine.url, directory, clock });
     const [survivor, victim] = [await runContainer(), await runContainer()];
     engine.isHung = true;
     engine.exit(taskName(victim), 9);
@@ -144,7 +144,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
 
   it("confirms the stop of a task only if the task never started", async () => {
     await using engine = await MockEngine.start(directory);
-    await using _node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
+    await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const started = await runContainer();
     engine.isHung = true;
     const unstarted = task({ Image: "a" });
@@ -165,7 +165,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
 
   it("leaves its cluster without the engine, and removes the containers when the engine recovers", async () => {
     await using engine = await MockEngine.start(directory);
-    await using node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
+    await using node = new TestNode(servers, { engine: engine.url, directory, clock });
     await runContainer();
     engine.isHung = true;
     let hasLeft = false;

@@ -18,7 +18,7 @@ describe("container tasks", () => {
     await using engine = await MockEngine.start(directory);
     engine.together = 20;
     const servers = new FakeServers();
-    await using _node = new TestNode(servers, { engine: engine.url, folder: directory });
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
     const tasks = Array.from({ length: 20 }, () => task({ Image: "a" }));
     for (const one of tasks) servers.assign(one);
     for (const { id } of tasks) await servers.reached(id, "running");
@@ -38,7 +38,7 @@ describe("container tasks", () => {
   it("reports an exit immediately, without waiting for deregistration", async () => {
     await using engine = await MockEngine.start(directory);
     const servers = new FakeServers();
-    await using node = new TestNode(servers, { engine: engine.url, folder: directory });
+    await using node = new TestNode(servers, { engine: engine.url, directory });
     let release = (): void => undefined;
     node.onDeregister = () => new Promise<void>((resolve) => (release = resolve));
     const one = task({ Image: "a" });
@@ -72,7 +72,7 @@ describe("container tasks", () => {
     };
     await using _node = new TestNode(new FakeServers(), {
       engine: engine.url,
-      folder: directory,
+      directory,
       sharedNetworks,
     });
     await until("the addresses are reported", () => retained.length > 0);
@@ -117,7 +117,7 @@ describe("container tasks", () => {
     };
     await using _node = new TestNode(new FakeServers(), {
       engine: engine.url,
-      folder: directory,
+      directory,
       sharedNetworks,
     });
     const countListCalls = (): number => engine.calls.filter((call) => call === "GET json").length;
@@ -151,13 +151,13 @@ describe("container tasks", () => {
     const one = task({ Image: "a" });
     servers.assign(one);
     {
-      await using _node = new TestNode(servers, { engine: engine.url, folder: directory });
+      await using _node = new TestNode(servers, { engine: engine.url, directory });
       await servers.reached(one.id, "running");
     }
     engine.exit(taskName(one), 0);
     // Simulate a lost status report.
     servers.tasks.set(one.id, { ...one, status: { ...one.status, state: "starting" } });
-    await using _node = new TestNode(servers, { engine: engine.url, folder: directory });
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
     await servers.reached(one.id, "complete");
     assert.equal(engine.calls.filter((call) => call === "POST * start").length, 1);
   });

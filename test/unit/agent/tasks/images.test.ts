@@ -22,7 +22,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
     servers = new FakeServers();
     clock = new SkippingClock();
     engine = await MockEngine.start(directory);
-    node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
+    node = new TestNode(servers, { engine: engine.url, directory, clock });
   });
   afterEach(async () => {
     await node[Symbol.asyncDispose]();

@@ -24,7 +24,7 @@ export class TestNode implements AsyncDisposable {
 
   constructor(
     port: FakeServers,
-    options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks" | "spareSandboxes"> & {
+    options: Pick<RunnerOptions, "engine" | "directory" | "sharedNetworks" | "spareSandboxes"> & {
       readonly processes?: boolean;
       readonly clock?: Clock;
       readonly nodeId?: string;
@@ -49,8 +49,9 @@ export class TestNode implements AsyncDisposable {
       engine: options.engine,
       sharedNetworks: options.sharedNetworks,
       spareSandboxes: options.spareSandboxes ?? 0,
-      folder: options.folder,
-      processes: options.processes === true ? { workingFolder: "/", env: process.env } : undefined,
+      directory: options.directory,
+      processes:
+        options.processes === true ? { workingDirectory: "/", env: process.env } : undefined,
     });
   }
 

@@ -13,17 +13,17 @@ import { TestNode } from "./node.ts";
 import { FakeServers, task } from "./servers.ts";
 
 describe("reconciliation of containers", { timeout: 120_000 }, () => {
-  let folder = "";
+  let directory = "";
   let servers: FakeServers;
   let engine: MockEngine;
   beforeEach(async () => {
-    folder = createTempDirectory("reconcile");
+    directory = createTempDirectory("reconcile");
     servers = new FakeServers();
-    engine = await MockEngine.start(folder);
+    engine = await MockEngine.start(directory);
   });
   afterEach(async () => {
     await engine[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   async function run(on: FakeServers, more: Partial<TaskRow> = {}): Promise<TaskRow> {
@@ -34,11 +34,11 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
   }
 
   it("deregisters a task that ended while the agent was stopped", async () => {
-    const first = new TestNode(servers, { engine: engine.url, folder });
+    const first = new TestNode(servers, { engine: engine.url, directory });
     const container = await run(servers);
     await first[Symbol.asyncDispose]();
     engine.exit(taskName(container), 137);
-    await using node = new TestNode(servers, { engine: engine.url, folder });
+    await using node = new TestNode(servers, { engine: engine.url, directory });
     for (const [id, instance] of first.registered) node.registered.set(id, instance);
     await servers.reached(container.id, "failed");
     await until("the task is deregistered", () => node.registered.size === 0);
@@ -46,7 +46,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
 
   it("notices an exit whose event was lost, and stops the container if it is started again", async () => {
     const clock = new SkippingClock();
-    await using _node = new TestNode(servers, { engine: engine.url, folder, clock });
+    await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const container = await run(servers);
     await clock.skip(1_000);
     const stored = engine.containers.get(taskName(container)) ?? assert.fail();
@@ -61,7 +61,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
 
   it("removes unassigned containers, but not those that only inherit a task's labels", async () => {
     const clock = new SkippingClock();
-    await using _node = new TestNode(servers, { engine: engine.url, folder, clock });
+    await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const assigned = await run(servers);
     const leftover = task({ Image: "a" });
     engine.containers.set(taskName(leftover), {
@@ -95,14 +95,14 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     const otherServers = new FakeServers();
     await using other = new TestNode(otherServers, {
       engine: engine.url,
-      folder: join(folder, "other"),
+      directory: join(directory, "other"),
       nodeId: otherId,
     });
     const foreign = await run(otherServers, { nodeId: otherId });
     {
       await using _former = new TestNode(servers, {
         engine: engine.url,
-        folder: join(folder, "own"),
+        directory: join(directory, "own"),
         nodeId: formerId,
       });
       await run(servers, { nodeId: formerId });
@@ -110,7 +110,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     const newServers = new FakeServers();
     await using node = new TestNode(newServers, {
       engine: engine.url,
-      folder: join(folder, "own"),
+      directory: join(directory, "own"),
       nodeId: newId,
     });
     const current = await run(newServers, { nodeId: newId });
@@ -128,7 +128,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
       plugin("sshfs:latest", true, "docker.volumedriver/1.0"),
       plugin("off:latest", false, "docker.volumedriver/1.0"),
     ];
-    await using _node = new TestNode(servers, { engine: engine.url, folder });
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
     const description = await until(
       "the engine is described",
       () => servers.reports.find((one) => one.description?.Engine.Plugins?.length)?.description,

@@ -35,7 +35,7 @@ describe("the runner", () => {
       const servers = new FakeServers();
       await using node = new TestNode(servers, {
         engine: undefined,
-        folder: join(directory, String(number)),
+        directory: join(directory, String(number)),
         processes: true,
       });
       try {

@@ -64,7 +64,7 @@ async function isAllowed(
 ): Promise<boolean> {
   const resolved = resolveRequestTarget(url, TABLE);
   assert.ok(resolved.kind === "endpoint", url);
-  const route = (resolved.endpoint.byMethod.get(method) ?? resolved.endpoint.otherwise) as Route;
+  const route = (resolved.endpoint.byMethod.get(method) ?? resolved.endpoint.fallback) as Route;
   const socket = {
     remoteAddress: address,
     remotePort: 40_000,

@@ -18,7 +18,7 @@ function startBoth(backend: ScriptedBackend): Promise<HttpServer> {
   const pems = { cert: Buffer.from(SERVER_CERT), key: Buffer.from(SERVER_KEY), authorities: [] };
   const credentials = {
     ...pems,
-    clientsMustShow: false,
+    requiresClientCertificate: false,
     minVersion: "TLSv1.2",
     ciphers: "",
     preferOurCiphers: false,

@@ -18,7 +18,7 @@ const CREDENTIALS: Credentials = {
   cert: Buffer.from(SERVER_CERT),
   key: Buffer.from(SERVER_KEY),
   authorities: [Buffer.from(TEST_CA_CERT)],
-  clientsMustShow: false,
+  requiresClientCertificate: false,
   minVersion: "TLSv1.2",
   ciphers: "",
   preferOurCiphers: false,
@@ -92,7 +92,7 @@ describe("the HTTPS listener", () => {
   });
 
   it("rejects clients without a certificate if verify_incoming_https is set", async () => {
-    await using server = await start({ clientsMustShow: true });
+    await using server = await start({ requiresClientCertificate: true });
     await assert.rejects(getLeader(server, TRUSTING), { code: "unavailable" });
     assert.match(await getLeader(server, WITH_CLIENT_CERT), /^200 /);
   });
@@ -100,10 +100,10 @@ describe("the HTTPS listener", () => {
   it("trusts a configured non-root certificate, including after a reload", async () => {
     const authorities = [Buffer.from(CLIENT_CERT)];
     const itself = { ...WITH_CLIENT_CERT, authorities: [Buffer.from(SERVER_CERT)] };
-    await using server = await start({ clientsMustShow: true, authorities });
+    await using server = await start({ requiresClientCertificate: true, authorities });
     assert.match(await getLeader(server, itself), /^200 /);
 
-    server.changeCredentials({ ...CREDENTIALS, clientsMustShow: true, authorities });
+    server.changeCredentials({ ...CREDENTIALS, requiresClientCertificate: true, authorities });
     assert.match(await getLeader(server, itself), /^200 /);
   });
 

@@ -48,10 +48,10 @@ describe("RouteTable (Go ServeMux)", () => {
     const route: Route = {
       method: "GET",
       path: "/v1/x",
-      about: "",
+      description: "",
       parameters: [],
       body: NO_BODY,
-      answers: {},
+      responses: {},
       handle: () => assert.fail(),
     };
     assert.throws(() => new RouteTable([route, route]), { name: "BugError" });
@@ -75,8 +75,8 @@ describe("timers (Consul telemetry, consul.http.<verb>.<path>)", () => {
 describe("the route table", () => {
   for (const route of ROUTES) {
     it(`documents the summary, parameters and responses of ${route.method} ${route.path}`, () => {
-      assert.match(route.about, /^[A-Z].*[^.]$/);
-      assert.ok(Object.keys(route.answers).length > 0);
+      assert.match(route.description, /^[A-Z].*[^.]$/);
+      assert.ok(Object.keys(route.responses).length > 0);
       const inPath = /\*(.+)$/.exec(route.path)?.[1];
       assert.deepEqual(
         route.parameters

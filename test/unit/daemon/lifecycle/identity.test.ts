@@ -18,7 +18,7 @@ const about = {
   clusterId: "c",
   datacenter: "dc1",
   now,
-  lifeMs: 90 * DAY_MS,
+  lifetimeMs: 90 * DAY_MS,
 } as const;
 
 describe("swarm certificates", () => {
@@ -83,7 +83,7 @@ describe("swarm certificates", () => {
       const old = await issueIdentity(authority, {
         ...about,
         role,
-        lifeMs: lifeDays * DAY_MS,
+        lifetimeMs: lifeDays * DAY_MS,
         now: now - (lifeDays + daysAfterEnd) * DAY_MS,
       });
       const [slept, awake] = [

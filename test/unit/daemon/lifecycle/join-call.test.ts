@@ -23,7 +23,7 @@ describe("a join request", () => {
       subject,
       addresses: ["127.0.0.1"],
       now,
-      lifeMs: 3_600_000,
+      lifetimeMs: 3_600_000,
     });
     let requests = 0;
     const server = createServer(

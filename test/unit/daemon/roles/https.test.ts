@@ -71,7 +71,7 @@ describe("loadHttpsCredentials", () => {
     );
     assert.equal(Buffer.from(credentials.cert).toString(), SERVER_CERT);
     assert.equal(credentials.authorities.length, 1);
-    assert.equal(credentials.clientsMustShow, true);
+    assert.equal(credentials.requiresClientCertificate, true);
   });
 
   const invalidConfigs: readonly (readonly [
@@ -142,10 +142,10 @@ describe("separate TLS settings for HTTPS and RPC", () => {
     const {
       cert,
       authorities: trusted,
-      clientsMustShow,
+      requiresClientCertificate,
     } = await loadHttpsCredentials(config, files);
     assert.deepEqual(
-      [String(cert), trusted.map(String), clientsMustShow],
+      [String(cert), trusted.map(String), requiresClientCertificate],
       [CLIENT_CERT, [CLIENT_CERT], false],
     );
     const rpc = await AgentSecurity.open(config, files);

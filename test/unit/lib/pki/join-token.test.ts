@@ -50,7 +50,7 @@ describe("certificate authority", () => {
       subject: { commonName: "n1", unit: "swarm-manager", organization: "c1" },
       addresses: ["10.0.0.1", "swarm-manager"],
       now,
-      lifeMs: 86_400_000,
+      lifetimeMs: 86_400_000,
     });
 
     const [ca, leaf] = [
@@ -71,7 +71,7 @@ describe("certificate authority", () => {
       subject: { commonName: "n2", unit: "swarm-worker", organization: "c1" },
       addresses: ["client.dc1.swarm"],
       now,
-      lifeMs: 1_000_000,
+      lifetimeMs: 1_000_000,
     };
     const { request, key } = await createCsr();
 

@@ -31,7 +31,7 @@ it("links every issued certificate to its issuer by key identifiers", async () =
     subject: { commonName: "n", unit: "u", organization: "o" },
     addresses: ["localhost"],
     now,
-    lifeMs: 60_000,
+    lifetimeMs: 60_000,
   };
   const crossSigned = await crossSign(ca, next, now);
 

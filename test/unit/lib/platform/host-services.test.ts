@@ -38,13 +38,13 @@ describe("RealProcesses", () => {
     const { exitCode, output, timedOut } = await run("echo out; echo err >&2; exit 3");
     assert.equal(exitCode, 3);
     assert.equal(timedOut, false);
-    assert.match(output.kept.toString(), /out\n/);
-    assert.match(output.kept.toString(), /err\n/);
+    assert.match(output.retained.toString(), /out\n/);
+    assert.match(output.retained.toString(), /err\n/);
   });
 
   it("retains the end of the output and counts its total size", async () => {
     const { output } = await run("yes | head -c 100000", { keepBytes: 10 });
-    assert.deepEqual([output.kept.toString(), output.totalBytes], ["y\ny\ny\ny\ny\n", 100_000]);
+    assert.deepEqual([output.retained.toString(), output.totalBytes], ["y\ny\ny\ny\ny\n", 100_000]);
   });
 
   it("kills a program and its children on timeout", async () => {
@@ -52,14 +52,17 @@ describe("RealProcesses", () => {
     const { exitCode, timedOut, output } = await run("echo begun; sleep 600 & sleep 600", {
       timeoutMs: 1_500,
     });
-    assert.deepEqual([exitCode, timedOut, output.kept.toString()], [undefined, true, "begun\n"]);
+    assert.deepEqual(
+      [exitCode, timedOut, output.retained.toString()],
+      [undefined, true, "begun\n"],
+    );
     assert(performance.now() - began < 60_000);
   });
 
   it("does not wait for children that keep the pipes open", async () => {
     const began = performance.now();
     const { exitCode, output } = await run("sleep 600 & echo $!; exit 0");
-    process.kill(Number(output.kept.toString()), "SIGKILL");
+    process.kill(Number(output.retained.toString()), "SIGKILL");
     assert.equal(exitCode, 0);
     assert(performance.now() - began < 60_000);
   });
@@ -72,7 +75,7 @@ describe("RealProcesses", () => {
       timeoutMs: 60_000,
       keepBytes: 100,
     });
-    assert.equal(output.kept.toString(), "in me");
+    assert.equal(output.retained.toString(), "in me");
   });
 
   it("reports a missing program with Go's error message", async () => {
@@ -98,7 +101,7 @@ describe("HTTP client", () => {
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
     for (const path of ["/", "/moved"])
-      assert.equal((await send(`http://::1:${port}${path}`)).body.kept.toString(), "six");
+      assert.equal((await send(`http://::1:${port}${path}`)).body.retained.toString(), "six");
     server.close();
   });
 
@@ -129,7 +132,7 @@ describe("HTTP client", () => {
       keepBytes: 15,
     });
     assert.deepEqual(
-      [status, statusText, body.kept.toString(), body.totalBytes],
+      [status, statusText, body.retained.toString(), body.totalBytes],
       [418, "I'm a Teapot", " PUT other 1 hi", 25],
     );
   });
@@ -149,11 +152,11 @@ describe("HTTP client", () => {
       }),
     );
     assert.equal(
-      (await send(`http://${address}/get`, { method: "POST" })).body.kept.toString(),
+      (await send(`http://${address}/get`, { method: "POST" })).body.retained.toString(),
       "here",
     );
     assert.equal(
-      (await send(`http://${address}/same`, { method: "POST" })).body.kept.toString(),
+      (await send(`http://${address}/same`, { method: "POST" })).body.retained.toString(),
       "here",
     );
     assert.deepEqual(seen, ["POST /get", "GET /end", "POST /same", "POST /end"]);
@@ -215,7 +218,7 @@ describe("TLS client", () => {
         ...changes,
       });
 
-    assert.equal((await send({ identity })).body.kept.toString(), "well");
+    assert.equal((await send({ identity })).body.retained.toString(), "well");
     assert.equal(
       (await send({ identity: { ...identity, serverName: "server.dc1.consul" } })).status,
       200,
@@ -298,7 +301,7 @@ describe("TLS client", () => {
         identity: { ...identity, minVersion },
       });
 
-    assert.equal((await send("TLSv1")).body.kept.toString(), "old");
+    assert.equal((await send("TLSv1")).body.retained.toString(), "old");
     await assert.rejects(send("TLSv1.2"), /: remote error: tls: protocol version not supported$/);
   });
 
@@ -346,7 +349,7 @@ describe("TailBuffer", () => {
   it("retains the last bytes across many small chunks", () => {
     const tail = new TailBuffer(5);
     for (const letter of "abcdefghij".repeat(100)) tail.add(Buffer.from(letter));
-    assert.deepEqual([tail.take().kept.toString(), tail.take().totalBytes], ["fghij", 1_000]);
+    assert.deepEqual([tail.take().retained.toString(), tail.take().totalBytes], ["fghij", 1_000]);
   });
 });
 

@@ -67,7 +67,7 @@ describe("a timeout of a month", () => {
 describe("a URL with credentials", () => {
   it("sends them as basic authentication", async (t) => {
     const { body } = await get(`http://bob:s%40cret@${await startEchoServer(t)}/`);
-    assert.equal(body.kept.toString(), `Basic ${Buffer.from("bob:s@cret").toString("base64")}`);
+    assert.equal(body.retained.toString(), `Basic ${Buffer.from("bob:s@cret").toString("base64")}`);
   });
 
   it("has its password masked in errors", async () => {

@@ -25,6 +25,6 @@ describe("the output of a program", () => {
     await new Promise((resolve) => process.nextTick(resolve)); // Both have been spawned.
     stall(100);
     await first;
-    assert.equal((await second).output.kept.toString(), "second\n");
+    assert.equal((await second).output.retained.toString(), "second\n");
   });
 });

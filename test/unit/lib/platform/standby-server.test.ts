@@ -25,7 +25,7 @@ describe("standby server", () => {
     const directory = createTempDirectory("stand-in");
     const path = join(directory, "s.sock");
     await stopStandbyServer(path); // No standby server is running yet.
-    startStandbyServer({ path, answers: { "/hello": "world" }, otherwise: "away" });
+    startStandbyServer({ path, responses: { "/hello": "world" }, fallback: "away" });
     await until("the standby server responds", () =>
       post(path, "/hello").then(
         (body) => body === "world",

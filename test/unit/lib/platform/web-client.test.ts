@@ -38,7 +38,7 @@ describe("lenient response parsing, as in Go's client", () => {
         (socket) => void socket.once("data", () => socket.end(text, "latin1")),
       );
       const result = await send(`http://${await listenOnFreePort(server)}/`);
-      assert.deepEqual([result.status, result.body.kept.toString()], [200, body]);
+      assert.deepEqual([result.status, result.body.retained.toString()], [200, body]);
     });
   }
 
@@ -47,7 +47,7 @@ describe("lenient response parsing, as in Go's client", () => {
       (socket) => void socket.once("data", () => socket.write("HTTP/1.1 200 OK\r\n\r\ndata: 1\n")),
     );
     const result = await send(`http://${await listenOnFreePort(server)}/`, { timeoutMs: 300 });
-    assert.deepEqual([result.status, result.body.kept.toString()], [200, "data: 1\n"]);
+    assert.deepEqual([result.status, result.body.retained.toString()], [200, "data: 1\n"]);
   });
 });
 
@@ -121,7 +121,7 @@ describe("a proxy configured in the environment", () => {
     ];
 
     assert.deepEqual(
-      [plain, secret].map(({ body }) => body.kept.toString()),
+      [plain, secret].map(({ body }) => body.retained.toString()),
       ["plain", "secret"],
     );
     const credentials = `Basic ${Buffer.from("user:pass").toString("base64")}`;

@@ -43,19 +43,19 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/create",
-    about: "Create a legacy token",
+    description: "Create a legacy token",
     parameters: WRITE_PARAMETERS,
     body: BODY,
-    answers: WRITE_RESPONSES,
+    responses: WRITE_RESPONSES,
     handle: (call, context) => write(call, context, { kind: "legacy", token: legacyToken(call) }),
   }),
   aclRoute({
     method: "PUT",
     path: "/v1/acl/update",
-    about: "Update a legacy token",
+    description: "Update a legacy token",
     parameters: WRITE_PARAMETERS,
     body: BODY,
-    answers: { ...WRITE_RESPONSES, 400: "The ID is missing" },
+    responses: { ...WRITE_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       const token = legacyToken(call);
       if (token.id === "") throw new BadRequestError("ACL ID must be set");
@@ -65,10 +65,10 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/destroy/*id",
-    about: "Delete a legacy token",
+    description: "Delete a legacy token",
     parameters: [ID, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "true", 400: "The ID is missing" },
+    responses: { 200: "true", 400: "The ID is missing" },
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
       const options = writeOptions(call, context);
@@ -86,10 +86,10 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "GET",
     path: "/v1/acl/info/*id",
-    about: "Read a legacy token; knowing its secret is sufficient",
+    description: "Read a legacy token; knowing its secret is sufficient",
     parameters: [ID, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { ...LIST_RESPONSES, 400: "The ID is missing" },
+    responses: { ...LIST_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       if (call.rest === "") throw NO_ID;
       return listLegacyTokens(() =>
@@ -102,10 +102,10 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/clone/*id",
-    about: "Clone a legacy token",
+    description: "Clone a legacy token",
     parameters: [ID, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: WRITE_RESPONSES,
+    responses: WRITE_RESPONSES,
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
       const { value, meta } = await context.backend.call("Acl.Self", {
@@ -120,10 +120,10 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "GET",
     path: "/v1/acl/list",
-    about: "List legacy tokens",
+    description: "List legacy tokens",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: LIST_RESPONSES,
+    responses: LIST_RESPONSES,
     handle: (call, context) =>
       listLegacyTokens(() =>
         readBackend(call, context, "Acl.Read", {
@@ -137,10 +137,10 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "GET",
     path: "/v1/acl/replication",
-    about: "Get the status of ACL replication from the primary datacenter",
+    description: "Get the status of ACL replication from the primary datacenter",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The replication status" },
+    responses: { 200: "The replication status" },
     handle: async (call, context) =>
       jsonResponse(
         replicationJson(
@@ -151,23 +151,23 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "POST",
     path: "/v1/acl/rules/translate",
-    about: "Translate legacy rules to the current syntax",
+    description: "Translate legacy rules to the current syntax",
     parameters: [],
     body: jsonBody("The legacy rules as plain text"),
-    answers: { 200: "The translated rules", 400: "The rules are invalid" },
+    responses: { 200: "The translated rules", 400: "The rules are invalid" },
     handle: async (call, { access }) => {
-      const may = await access.authorizer(call.token);
-      requirePermission(may, may.allowsGlobal("acl", "read"));
+      const authorizer = await access.authorizer(call.token);
+      requirePermission(authorizer, authorizer.allowsGlobal("acl", "read"));
       return translateRulesResponse(call.body.toString("utf8"));
     },
   }),
   aclRoute({
     method: "GET",
     path: "/v1/acl/rules/translate/*id",
-    about: "Translate a legacy token's rules to the current syntax",
+    description: "Translate a legacy token's rules to the current syntax",
     parameters: [pathParam("id", "The token's accessor ID"), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "The translated rules",
       400: "The token has no legacy rules, or they are invalid",
     },
@@ -191,20 +191,23 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "POST",
     path: "/v1/internal/acl/authorize",
-    about: "Check the permissions of the request's token",
+    description: "Check the permissions of the request's token",
     parameters: [],
     body: jsonBody("A list of Resource, Segment, Access"),
-    answers: { 200: "The same list, each with Allow" },
+    responses: { 200: "The same list, each with Allow" },
     async handle(call, context) {
       const requests = decodeBody(
         call.body,
         decodeAuthorizations,
         "Failed to decode request body: ",
       );
-      const may = await context.access.authorizer(call.token);
+      const authorizer = await context.access.authorizer(call.token);
       return jsonResponse(
         writeJson(
-          requests.map((one) => ({ ...toAuthorizationJson(one), Allow: isAllowed(may, one) })),
+          requests.map((one) => ({
+            ...toAuthorizationJson(one),
+            Allow: isAllowed(authorizer, one),
+          })),
         ),
       );
     },
@@ -219,7 +222,10 @@ const toAuthorizationJson = ({ resource, segment, access }: AuthorizationRequest
   Access: access,
 });
 
-function isAllowed(may: Authorizer, { resource, segment, access }: AuthorizationRequest): boolean {
+function isAllowed(
+  authorizer: Authorizer,
+  { resource, segment, access }: AuthorizationRequest,
+): boolean {
   if (access !== "read" && access !== "write" && access !== "list")
     throw new BadRequestError(`Invalid access level: "${access}"`);
   switch (resource) {
@@ -227,7 +233,7 @@ function isAllowed(may: Authorizer, { resource, segment, access }: Authorization
     case "host":
     case "keyring":
     case "operator":
-      return may.allowsGlobal(resource, access === "write" ? "write" : "read");
+      return authorizer.allowsGlobal(resource, access === "write" ? "write" : "read");
     case "agent":
     case "event":
     case "key":
@@ -235,9 +241,13 @@ function isAllowed(may: Authorizer, { resource, segment, access }: Authorization
     case "query":
     case "service":
     case "session":
-      return may.allows(resource, resource === "key" ? utf8ToByteString(segment) : segment, access);
+      return authorizer.allows(
+        resource,
+        resource === "key" ? utf8ToByteString(segment) : segment,
+        access,
+      );
     case "intention":
-      return may.allowsIntentions(segment, access === "write" ? "write" : "read");
+      return authorizer.allowsIntentions(segment, access === "write" ? "write" : "read");
     default:
       throw new BadRequestError(`Invalid ACL resource requested: ${quoteJson(resource)}`);
   }

@@ -52,10 +52,10 @@ export const authMethodRoutes: readonly Route[] = [
   aclRoute({
     method: "POST",
     path: "/v1/acl/login",
-    about: "Exchange an auth method's bearer token for an ACL token",
+    description: "Exchange an auth method's bearer token for an ACL token",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("AuthMethod, BearerToken, Meta"),
-    answers: { 200: "The token", 400: "The request body is invalid" },
+    responses: { 200: "The token", 400: "The request body is invalid" },
     async handle(call, context) {
       const input = decodeAclBody(call, decodeLogin, "Failed to decode request body: ");
       return firstRowResponse(
@@ -71,10 +71,10 @@ export const authMethodRoutes: readonly Route[] = [
   aclRoute({
     method: "POST",
     path: "/v1/acl/logout",
-    about: "Delete the request's token, which must have been created by a login",
+    description: "Delete the request's token, which must have been created by a login",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "true" },
+    responses: { 200: "true" },
     async handle(call, context) {
       await context.backend.call("Acl.Logout", { options: writeOptions(call, context) });
       return TRUE_RESPONSE;
@@ -88,7 +88,7 @@ export const authMethodRoutes: readonly Route[] = [
     [{ ...queryParam("authmethod", "text", "Only rules of this auth method"), by: "method" }],
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/binding-rule", about: "Create a binding rule" },
+    { method: "PUT", path: "/v1/acl/binding-rule", description: "Create a binding rule" },
     rules,
     (rule) => {
       if (rule.id !== "")
@@ -99,10 +99,10 @@ export const authMethodRoutes: readonly Route[] = [
   aclRoute({
     method: "GET",
     path: "/v1/acl/binding-rule/*id",
-    about: "Read a binding rule",
+    description: "Read a binding rule",
     parameters: [ID, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The rule", 404: "The binding rule does not exist" },
+    responses: { 200: "The rule", 404: "The binding rule does not exist" },
     handle: (call, context) =>
       readAclRow(
         call,
@@ -115,7 +115,7 @@ export const authMethodRoutes: readonly Route[] = [
     {
       method: "PUT",
       path: "/v1/acl/binding-rule/*id",
-      about: "Update a binding rule",
+      description: "Update a binding rule",
       parameters: [ID],
     },
     rules,
@@ -138,17 +138,17 @@ export const authMethodRoutes: readonly Route[] = [
     (method) => writeAuthMethod(method, ttl, true),
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/auth-method", about: "Create an auth method" },
+    { method: "PUT", path: "/v1/acl/auth-method", description: "Create an auth method" },
     methods,
     (method) => ({ kind: "method", method }),
   ),
   aclRoute({
     method: "GET",
     path: "/v1/acl/auth-method/*name",
-    about: "Read an auth method",
+    description: "Read an auth method",
     parameters: [NAME, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The method", 404: "The auth method does not exist" },
+    responses: { 200: "The method", 404: "The auth method does not exist" },
     handle: (call, context) =>
       readAclRow(
         call,
@@ -161,7 +161,7 @@ export const authMethodRoutes: readonly Route[] = [
     {
       method: "PUT",
       path: "/v1/acl/auth-method/*name",
-      about: "Update an auth method",
+      description: "Update an auth method",
       parameters: [NAME],
     },
     methods,

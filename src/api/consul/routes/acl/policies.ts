@@ -44,7 +44,7 @@ export const policyRoutes: readonly Route[] = [
     (policy, encodeContext) => writePolicy(policy, encodeContext, true),
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/policy", about: "Create a policy" },
+    { method: "PUT", path: "/v1/acl/policy", description: "Create a policy" },
     policies,
     (policy) => {
       if (policy.id !== "") throw badRequest("Cannot specify the ID when creating a new policy");
@@ -57,7 +57,7 @@ export const policyRoutes: readonly Route[] = [
     missing: "policy ID",
   }),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/policy/*id", about: "Update a policy", parameters: [ID] },
+    { method: "PUT", path: "/v1/acl/policy/*id", description: "Update a policy", parameters: [ID] },
     policies,
     (policy, call) => {
       if (policy.id !== "" && policy.id !== call.name)
@@ -83,7 +83,7 @@ export const roleRoutes: readonly Route[] = [
     { ...queryParam("policy", "text", "Only roles linked to this policy ID"), by: "policy" },
   ]),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/role", about: "Create a role" },
+    { method: "PUT", path: "/v1/acl/role", description: "Create a role" },
     roles,
     (role) => {
       if (role.id !== "") throw badRequest("Cannot specify the ID when creating a new role");
@@ -101,7 +101,7 @@ export const roleRoutes: readonly Route[] = [
     missing: "role ID",
   }),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/role/*id", about: "Update a role", parameters: [ID] },
+    { method: "PUT", path: "/v1/acl/role/*id", description: "Update a role", parameters: [ID] },
     roles,
     (role, call) => {
       if (role.id !== "" && role.id !== call.name)
@@ -119,7 +119,7 @@ export const roleRoutes: readonly Route[] = [
 
 function createReadRoute<T extends "aclPolicies" | "aclRoles">(
   path: Route["path"],
-  about: string,
+  description: string,
   parameter: Route["parameters"][number],
   by: "id" | "name",
   options: Pick<AclTableCodec<T, unknown>, "table" | "write"> & {
@@ -130,10 +130,10 @@ function createReadRoute<T extends "aclPolicies" | "aclRoles">(
   return aclRoute({
     method: "GET",
     path,
-    about,
+    description,
     parameters: [parameter, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The policy or role", [options.none]: "The policy or role does not exist" },
+    responses: { 200: "The policy or role", [options.none]: "The policy or role does not exist" },
     handle: (call, context) =>
       readAclRow(call, context, { table: options.table, by, of: call.name }, options),
   });

@@ -38,10 +38,10 @@ const ACL_DISABLED = "ACL support disabled";
 export function aclRoute(route: Route): Route {
   return {
     ...route,
-    answers: {
-      ...route.answers,
+    responses: {
+      ...route.responses,
       401: ACL_DISABLED,
-      403: route.answers[403] ?? "Permission denied, or the token does not exist",
+      403: route.responses[403] ?? "Permission denied, or the token does not exist",
     },
     handle: (call, context) =>
       context.config.accessControl ? route.handle(call, context) : textResponse(401, ACL_DISABLED),
@@ -126,7 +126,7 @@ interface AclListFilter<T extends AclTable> extends Parameter {
  */
 export function createAclListRoute<T extends AclTable>(
   path: Route["path"],
-  about: string,
+  description: string,
   table: T,
   write: AclRowSerializer<T>,
   filters: readonly AclListFilter<T>[] = [],
@@ -137,7 +137,7 @@ export function createAclListRoute<T extends AclTable>(
     about,
     parameters: [...filters.map(({ by, matches, ...parameter }) => parameter), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of the matching entries" },
+    responses: { 200: "A list of the matching entries" },
     handle(call, context) {
       const options = readOptions(call, context);
       const [filter, ...others] = filters.filter(({ name }) => call.query.get(name) !== "");
@@ -176,7 +176,9 @@ export interface AclTableCodec<T extends AclTable, Input> {
 
 /** Creates a route that decodes the body, writes the row and responds with the stored result. */
 export function createAclWriteRoute<T extends AclTable, Input>(
-  head: Pick<Route, "method" | "path" | "about"> & { readonly parameters?: readonly Parameter[] },
+  head: Pick<Route, "method" | "path" | "description"> & {
+    readonly parameters?: readonly Parameter[];
+  },
   codec: AclTableCodec<T, Input>,
   toAclWrite: (input: Input, call: Call) => AclWrite,
 ): Route {
@@ -184,7 +186,7 @@ export function createAclWriteRoute<T extends AclTable, Input>(
     ...head,
     parameters: [...(head.parameters ?? []), ...WRITE_PARAMETERS],
     body: jsonBody(codec.fields),
-    answers: {
+    responses: {
       200: "The created or updated entry",
       400: "The request body is invalid",
       500: "A field is invalid",
@@ -218,20 +220,20 @@ export function decodeAclBody<Input>(
 
 export function createAclDeleteRoute(
   path: Route["path"],
-  about: string,
+  description: string,
   table: AclTable,
   missing: string,
 ): Route {
   return aclRoute({
     method: "DELETE",
     path,
-    about,
+    description,
     parameters: [
       pathParam(path.slice(path.indexOf("*") + 1), "The ID or name of the entry to delete"),
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: {
+    responses: {
       200: "true, even if the entry did not exist",
       500: "Built-in entries cannot be deleted",
     },

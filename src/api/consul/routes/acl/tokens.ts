@@ -49,7 +49,7 @@ export const tokenRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/bootstrap",
-    about: "Create the initial management token; allowed only once",
+    description: "Create the initial management token; allowed only once",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("BootstrapSecret (optional)"),
     answers: {
@@ -96,17 +96,17 @@ export const tokenRoutes: readonly Route[] = [
     ],
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/token", about: "Create a token" },
+    { method: "PUT", path: "/v1/acl/token", description: "Create a token" },
     tokenCodec,
     (token) => ({ kind: "token", isNew: true, token }),
   ),
   aclRoute({
     method: "GET",
     path: "/v1/acl/token/self",
-    about: "Read the token used for the request",
+    description: "Read the token used for the request",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The token", 403: "The token does not exist" },
+    responses: { 200: "The token", 403: "The token does not exist" },
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
@@ -118,10 +118,10 @@ export const tokenRoutes: readonly Route[] = [
   aclRoute({
     method: "GET",
     path: "/v1/acl/token/*id",
-    about: "Read a token",
+    description: "Read a token",
     parameters: [ID, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The token", 403: "The token does not exist, or permission is denied" },
+    responses: { 200: "The token", 403: "The token does not exist, or permission is denied" },
     handle(call, context) {
       if (isClone(call)) throw new MethodNotAllowedError(call.method, "PUT");
       return readAclRow(
@@ -136,7 +136,7 @@ export const tokenRoutes: readonly Route[] = [
     {
       method: "PUT",
       path: "/v1/acl/token/*id",
-      about: "Update or clone a token",
+      description: "Update or clone a token",
       parameters: [ID],
     },
     tokenCodec,

@@ -21,7 +21,7 @@ describe("buildKernelRules", () => {
     taskId: `${host}:${port}`,
     host,
     port,
-    isHere: false,
+    isLocal: false,
   });
   const defaults = { isLocal: false, drainMs: 0 };
   const web: KernelRoute = {

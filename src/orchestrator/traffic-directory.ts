@@ -173,7 +173,7 @@ export class RoutingTablePublisher {
    */
   async #waitUntil(
     condition: () => boolean,
-    { waitMs, waiters: among }: { readonly waitMs: number; readonly waiters: Set<() => void> },
+    { waitMs, waiters }: { readonly waitMs: number; readonly waiters: Set<() => void> },
   ): Promise<boolean> {
     const { clock } = this.#context.platform;
     const end = clock.now() + waitMs;
@@ -188,11 +188,11 @@ export class RoutingTablePublisher {
       await new Promise<void>((resolve) => {
         const done = (): void => {
           timer[Symbol.dispose]();
-          among.delete(done);
+          waiters.delete(done);
           resolve();
         };
         const timer = clock.after(leftMs, done);
-        among.add(done);
+        waiters.add(done);
       });
     }
   }

@@ -125,12 +125,12 @@ export class BlockingQueries {
       result.settle(first);
       return result;
     }
-    const { minIndex, requirement: basis, read } = query;
+    const { minIndex, requirement, read } = query;
     const waiter = new Waiter<T>({
       read,
       minIndex,
       result,
-      requirement: basis,
+      requirement,
       generation: this.#options.generation(),
       startIndex: first.index,
       lock: this.#options.locks.begin(first.value),
@@ -147,15 +147,15 @@ export class BlockingQueries {
   }
 
   /** Fails all blocking queries that require the given condition, which no longer holds. */
-  failWaiters(basis: BlockingQueryRequirement): void {
+  failWaiters(requirement: BlockingQueryRequirement): void {
     const error = new KvorumError(
       "not-leader",
-      basis === "leadership"
+      requirement === "leadership"
         ? "Leadership lost while waiting"
         : "Lost contact with the leader while waiting",
     );
     for (const waiter of [...this.#waiters])
-      if (waiter.requirement === basis) this.#settle(waiter, error);
+      if (waiter.requirement === requirement) this.#settle(waiter, error);
   }
 
   close(): void {

@@ -322,13 +322,13 @@ export class ReadRouter {
     call: RoutedRead<M>,
     options: ReadOptions,
     onCancel: OnCancel,
-    basis: BlockingQueryRequirement | undefined,
+    requirement: BlockingQueryRequirement | undefined,
   ): Later<Indexed<ReadMethodValue<M>>> {
     const { blocking } = this.#deps;
     return blocking.wait({
       minIndex: options.minIndex,
       waitMs: blocking.waitMs(options),
-      requirement: basis,
+      requirement,
       read: call.read,
       onCancel,
     });

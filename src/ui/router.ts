@@ -26,20 +26,20 @@ export function parseRoute(
   url: { readonly pathname: string; readonly search: string },
   ui = UI,
 ): Route {
-  const [datacenter = "", ...parts] = url.pathname
+  const [datacenter = "", ...segments] = url.pathname
     .slice(ui.length)
     .split("/")
     .map(decodeURIComponent);
   return {
     datacenter: datacenter || DATACENTER,
-    segments: parts,
+    segments,
     query: new URLSearchParams(url.search),
   };
 }
 
 /** Builds the URL of a UI page. */
-export function buildHref(...parts: readonly string[]): string {
-  return UI + [parseRoute(location).datacenter, ...parts].map(encodeURIComponent).join("/");
+export function buildHref(...segments: readonly string[]): string {
+  return UI + [parseRoute(location).datacenter, ...segments].map(encodeURIComponent).join("/");
 }
 
 /** Builds the URL of an agent API endpoint (`v1/…`). */

@@ -39,12 +39,13 @@ export async function readThroughCache<M extends CachedMethod>(
   const { cache } = context;
   if (cache === undefined || !call.query.has("cached"))
     return { read: await readBackend(call, context, method, request), source: [] };
-  const {
-    response: answer,
-    hit,
-    ageMs,
-  } = await cache.get(method, request, parseCacheControl(call), call.onGone);
-  return { read: answer, source: buildCacheHeaders(hit, ageMs) };
+  const { response, hit, ageMs } = await cache.get(
+    method,
+    request,
+    parseCacheControl(call),
+    call.onGone,
+  );
+  return { read: response, source: buildCacheHeaders(hit, ageMs) };
 }
 
 /** Returns the `X-Cache` and `Age` headers for a response served through the cache. */

@@ -55,12 +55,12 @@ export class ResponseEncoder {
     )
       return last.encoded;
     const text = formatBody(response, pretty);
-    const made = this.#encode(response, text, zip);
+    const encoded = this.#encode(response, text, zip);
     const isLong =
       (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
     // Do not keep a large body in memory.
-    this.#last = isLong ? undefined : { response, format, date, encoded: made };
-    return made;
+    this.#last = isLong ? undefined : { response, format, date, encoded };
+    return encoded;
   }
 
   #encode(response: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {

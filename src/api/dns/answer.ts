@@ -148,14 +148,14 @@ function* fillService(
   parsed: Extract<ParsedQueryName, { kind: "service" }>,
   context: ResolveContext,
 ): AnswerSteps<void> {
-  const { service, tag, variant: flavour, datacenter } = parsed;
+  const { service, tag, variant, datacenter } = parsed;
   // Ingress gateways are bound to services by config entries, which are not supported yet.
-  if (flavour === "ingress") return setNegativeResponse(reply, RCODE.nameError, context);
+  if (variant === "ingress") return setNegativeResponse(reply, RCODE.nameError, context);
   const found: LookupResult = yield {
     kind: "instances",
     service,
     tag,
-    connect: flavour === "connect",
+    connect: variant === "connect",
     datacenter,
   };
   if (found.kind !== "instances") return setServerFailure(reply);

@@ -143,13 +143,13 @@ export class LookupResolver {
     if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs)
       return undefined;
     this.#countIfStale(run.execution.meta.lastContactMs);
-    const { needsShuffle: byChance } = run;
+    const { needsShuffle } = run;
     const found: LookupResult = {
       kind: "query",
       found: run.execution.found,
-      needsShuffle: byChance,
+      needsShuffle,
     };
-    if (byChance)
+    if (needsShuffle)
       sources.reads(
         this.#lookups.put(getCacheKey(lookup), found, this.#options.clock.now(), run.watch),
       );

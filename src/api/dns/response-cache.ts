@@ -69,7 +69,7 @@ export class ResponseCache {
   }
 
   /**
-   * Caches a response for up to `lastsMs`. `chance` must be the random value passed to `get`.
+   * Caches a response for up to `ttlMs`. `chance` must be the random value passed to `get`.
    * `varies` means that the record order is random.
    */
   put(
@@ -119,12 +119,12 @@ export class ResponseCache {
 
   #createEntry(
     key: string,
-    { sources, varies, now, ttlMs: lastsMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
+    { sources, varies, now, ttlMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
   ): Entry {
     const bytes = key.length + ENTRY_BYTES;
     const entry: Entry = {
       createdAt: now,
-      ttlMs: lastsMs,
+      ttlMs,
       variants: Array.from({ length: varies ? CACHED_VARIANTS : 1 }),
       bytes,
       armed: undefined,

@@ -33,17 +33,17 @@ export function truncateReply(
   let compress = !settings.disableCompression;
   const limit = getSizeLimit(question, transport);
   if (transport === "udp") {
-    const most = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
-    if (limit.offered === UDP_DEFAULT_BYTES && before > most) {
-      keep(Math.max(0, most));
+    const max = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
+    if (limit.offered === UDP_DEFAULT_BYTES && before > max) {
+      keep(Math.max(0, max));
       // As in Consul, measure uncompressed so that the response still fits if a forwarder expands
       // the names.
       compress = false;
     }
   }
-  const least = transport === "udp" ? 1 : 0;
+  const min = transport === "udp" ? 1 : 0;
   const length =
-    reply.answers.length > least && replySizeBound(reply) > limit.bytes
+    reply.answers.length > min && replySizeBound(reply) > limit.bytes
       ? replySize(reply, compress)
       : 0;
   if (length > limit.bytes) {
@@ -56,10 +56,10 @@ export function truncateReply(
     };
     // As in Consul, always drop at least one answer if the response is slightly over the limit. If
     // it is far over, dropping only authority and additional records is allowed.
-    const most = length - limit.offered > LARGE_OVERFLOW_BYTES ? all.length + 1 : all.length;
+    const max = length - limit.offered > LARGE_OVERFLOW_BYTES ? all.length + 1 : all.length;
     const fitting = findMaxFittingCount({
-      max: most,
-      min: least,
+      max,
+      min,
       availableBytes: limit.bytes,
       sizeOf,
     });
@@ -104,15 +104,10 @@ interface FitSearch {
  * monotonically and records are similar in length, so interpolation search needs three or four
  * steps where binary search needs a dozen.
  */
-function findMaxFittingCount({
-  min: least,
-  max: most,
-  availableBytes: limit,
-  sizeOf,
-}: FitSearch): number {
-  const sample = Math.min(most - 1, SAMPLE_RECORDS);
+function findMaxFittingCount({ min, max, availableBytes: limit, sizeOf }: FitSearch): number {
+  const sample = Math.min(max - 1, SAMPLE_RECORDS);
   const each = Math.max(1, sizeOf(sample) / sample);
-  let [low, high] = [least, most];
+  let [low, high] = [min, max];
   let guess = Math.floor(limit / each);
   while (high - low > 1) {
     const count = Math.min(high - 1, Math.max(low + 1, guess));

@@ -48,13 +48,13 @@ export const caCreate: Command = {
     for (const file of [certFile, keyFile]) {
       if (await fileExists(file)) return fail(terminal, `${file} already exists.`);
     }
-    const onlyFor = flags.bool("name-constraint")
+    const permittedDomains = flags.bool("name-constraint")
       ? [domain, "localhost", ...flags.strings("additional-name-constraint")]
       : [];
     const { certificate, key } = await createAgentCa({
       days: flags.int("days", CA_VALIDITY_DAYS),
       now: realClock.wall(),
-      permittedDomains: onlyFor,
+      permittedDomains,
     });
     await save(terminal, certFile, certificate, 0o644);
     await save(terminal, keyFile, key, 0o600);

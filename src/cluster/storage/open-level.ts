@@ -66,7 +66,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     });
   });
 
-  const blame = async (problem: string, cause?: unknown): Promise<KvorumError> => {
+  const createCorruptionError = async (problem: string, cause?: unknown): Promise<KvorumError> => {
     // Ignore errors from this diagnosis, so that the original problem is still reported.
     const table = await findDamagedTable(files, logDir).catch(() => undefined);
     if (table !== undefined)
@@ -85,7 +85,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     snapshots: snapshots.metas,
     logger,
     cipher: options.encryption?.keys ?? new DataKeys(),
-    createCorruptionError: blame,
+    createCorruptionError,
     onSpaceChanged: measure,
   });
   const guard = new FormatGuard(

@@ -14,12 +14,12 @@ import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
  * `corrupt` or `config`.
  */
 export async function openNodeStorage({
-  directory: folder,
+  directory,
   wantedId,
   platform,
   encryption,
 }: OpenStorageOptions): Promise<OpenedStorage> {
-  if (folder === "") {
+  if (directory === "") {
     const memory = openMemory();
     return {
       id: asNodeId(wantedId === "" ? newUuid(platform.random) : wantedId.toLowerCase()),
@@ -27,16 +27,16 @@ export async function openNodeStorage({
       [Symbol.asyncDispose]: () => memory[Symbol.asyncDispose](),
     };
   }
-  const data = await openDataDirectory({ platform, folder, encryption });
+  const data = await openDataDirectory({ platform, folder: directory, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
     const raft = await openLevelDbStorage({
       platform,
-      folder,
+      folder: directory,
       encryption,
       versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
     });
-    await writePeersInfo(platform.files, folder);
+    await writePeersInfo(platform.files, directory);
     const close = async (): Promise<void> => {
       await raft[Symbol.asyncDispose]();
       await data[Symbol.asyncDispose]();

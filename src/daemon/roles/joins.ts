@@ -24,7 +24,7 @@ export async function startJoins({
   platform,
   pools,
   scope,
-  onExhausted: giveUp,
+  onExhausted,
 }: StartJoinsOptions): Promise<void> {
   const { join, datacenter } = config;
   const logger = platform.log.logger.named("agent");
@@ -60,7 +60,7 @@ export async function startJoins({
         await retryJoinLoop(plan, signal);
       } catch (error) {
         logger.error("Max join retry exhausted, exiting", { error: getErrorMessage(error) });
-        giveUp();
+        onExhausted();
       }
     });
   }

@@ -109,22 +109,27 @@ async function withRecoveryContext(
   options: RecoveryOptions,
   run: (found: RecoveryContext) => Promise<RecoveryPlan>,
 ): Promise<RecoveryPlan> {
-  const { directory: folder, keyFile = "" } = options;
+  const { directory, keyFile = "" } = options;
   // The key file may be readable by root only.
   const encryption =
     options.encryption ??
-    (await DataEncryption.open({ platform: options.platform, folder, keyFile, keepsKeys: true }));
+    (await DataEncryption.open({
+      platform: options.platform,
+      folder: directory,
+      keyFile,
+      keepsKeys: true,
+    }));
   const platform = { ...options.platform, files: encryption.files };
   const open = async (): Promise<RecoveryPlan> => {
     // Defer cleanup of the data directory until the agent next starts.
     using _held = encryption.changes.hold();
     await using scope = new Scope();
-    const data = scope.use(await openDataDirectory({ platform, folder, encryption }));
+    const data = scope.use(await openDataDirectory({ platform, folder: directory, encryption }));
     const id = await data.nodeId(undefined);
     const storage = scope.use(
       await openLevelDbStorage({
         platform,
-        folder,
+        folder: directory,
         encryption,
         versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
       }),
@@ -134,9 +139,9 @@ async function withRecoveryContext(
   };
   if (options.encryption !== undefined) return open();
   // Opening would turn a mistyped path into a new data directory.
-  const raftDirectory = join(folder, "raft");
+  const raftDirectory = join(directory, "raft");
   if ((await platform.files.list(raftDirectory)).length === 0)
-    throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
+    throw new KvorumError("conflict", `Cannot recover from "${directory}": this server has no log`);
   // Load LevelDB first, because the data directory's owner may be unable to read the installed
   // files.
   await loadLevelDb();
@@ -146,18 +151,18 @@ async function withRecoveryContext(
 function buildPlan(
   id: ServerEntry["id"],
   stored: StoredRaft,
-  { directory: folder, address }: RecoveryOptions,
+  { directory, address }: RecoveryOptions,
 ): RecoveryPlan {
   const before = getLastRaftConfiguration(stored).servers;
   const own = before.find((server) => server.id === id);
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
   if (last === undefined)
-    throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
+    throw new KvorumError("conflict", `Cannot recover from "${directory}": this server has no log`);
   const at = address === "" ? own?.address : address;
   if (at === undefined)
     throw new KvorumError(
       "bad-request",
-      `Cannot recover from "${folder}": the log does not know this server; give its address`,
+      `Cannot recover from "${directory}": the log does not know this server; give its address`,
     );
   const others = before.filter((server) => server.id !== id);
   return {

@@ -37,7 +37,7 @@ export interface AgentCertificateRequest {
 export async function createAgentCa({
   days,
   now,
-  permittedDomains: onlyFor,
+  permittedDomains,
 }: AgentCaRequest): Promise<CertificateAuthority> {
   const keys = await generateKeyPair();
   const serialNumber = generateSerialNumber();
@@ -59,9 +59,9 @@ export async function createAgentCa({
         true,
       ),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      ...(onlyFor.length === 0
+      ...(permittedDomains.length === 0
         ? []
-        : [new x509.Extension(NAME_CONSTRAINTS, true, encodeNameConstraints(onlyFor))]),
+        : [new x509.Extension(NAME_CONSTRAINTS, true, encodeNameConstraints(permittedDomains))]),
     ],
   });
   return { certificate, key: exportSec1(keys.privateKey) };

@@ -28,9 +28,7 @@ export async function resolveExecutable(
   );
   if (!isDirectory) throw new KvorumError("unavailable", `chdir ${directory}: no such directory`);
   if (!program.includes("/")) {
-    for (const candidate of path
-      .split(":")
-      .map((entry) => resolve(directory, entry, program))) {
+    for (const candidate of path.split(":").map((entry) => resolve(directory, entry, program))) {
       if ((await isExecutable(candidate)) && (await stat(candidate)).isFile()) return candidate;
     }
     throw new KvorumError(

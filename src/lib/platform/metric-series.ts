@@ -34,11 +34,11 @@ export class CounterSeries implements Counter {
 
   constructor(
     name: string,
-    { labels, sink: outlet }: { readonly labels: MetricLabels; readonly sink: SampleSink },
+    { labels, sink }: { readonly labels: MetricLabels; readonly sink: SampleSink },
   ) {
     this.name = name;
     this.labels = labels;
-    this.#sinkHolder = outlet;
+    this.#sinkHolder = sink;
   }
 
   add(amount: number): void {
@@ -66,11 +66,11 @@ export class GaugeSeries implements Gauge {
 
   constructor(
     name: string,
-    { labels, sink: outlet }: { readonly labels: MetricLabels; readonly sink: SampleSink },
+    { labels, sink }: { readonly labels: MetricLabels; readonly sink: SampleSink },
   ) {
     this.name = name;
     this.labels = labels;
-    this.#sinkHolder = outlet;
+    this.#sinkHolder = sink;
   }
 
   /** Sets the value. Non-finite values are stored as 0, so that they do not reach dashboards. */
@@ -100,7 +100,7 @@ export class HistogramSeries implements Histogram {
     {
       labels,
       summary,
-      sink: outlet,
+      sink,
     }: {
       readonly labels: MetricLabels;
       readonly summary: SummarySeries;
@@ -109,7 +109,7 @@ export class HistogramSeries implements Histogram {
   ) {
     this.name = name;
     this.labels = labels;
-    this.#sinkHolder = outlet;
+    this.#sinkHolder = sink;
     this.summary = summary;
   }
 

@@ -29,9 +29,9 @@ export interface TreeNode<V> {
 
 const NONE: never[] = [];
 
-export function createTreeNode<V>(edition: number, leaf: boolean): TreeNode<V> {
+export function createTreeNode<V>(generation: number, leaf: boolean): TreeNode<V> {
   return {
-    generation: edition,
+    generation,
     leaf,
     keys: [],
     values: leaf ? [] : NONE,
@@ -41,10 +41,10 @@ export function createTreeNode<V>(edition: number, leaf: boolean): TreeNode<V> {
 }
 
 /** Returns the node if it belongs to this edition, and a writable copy otherwise. */
-export function makeWritable<V>(node: TreeNode<V>, edition: number): TreeNode<V> {
-  if (node.generation === edition) return node;
+export function makeWritable<V>(node: TreeNode<V>, generation: number): TreeNode<V> {
+  if (node.generation === generation) return node;
   return {
-    generation: edition,
+    generation,
     leaf: node.leaf,
     keys: node.keys.slice(),
     values: node.leaf ? node.values.slice() : NONE,
@@ -84,12 +84,12 @@ export function findChildIndex(keys: readonly string[], key: string): number {
 export function splitNode<V>(
   node: TreeNode<V>,
   adding: number,
-  edition: number,
+  generation: number,
   weigh: WeightFunction<V> | undefined,
 ): TreeNode<V> {
   const at = adding === node.keys.length ? node.keys.length : node.keys.length >>> 1;
   const right: TreeNode<V> = {
-    generation: edition,
+    generation,
     leaf: node.leaf,
     keys: node.keys.slice(at),
     values: node.leaf ? node.values.slice(at) : NONE,
@@ -119,7 +119,7 @@ export function updateMaxWeight<V>(node: TreeNode<V>, weigh: WeightFunction<V> |
  * Rebalances a writable branch after a removal from child `at`: drops the child if it is empty, or
  * merges it with a sibling if both are small.
  */
-export function rebalanceChild<V>(node: TreeNode<V>, at: number, edition: number): void {
+export function rebalanceChild<V>(node: TreeNode<V>, at: number, generation: number): void {
   const child = node.children[at];
   if (child === undefined) return;
   if (child.keys.length === 0) {
@@ -138,7 +138,7 @@ export function rebalanceChild<V>(node: TreeNode<V>, at: number, edition: number
   )
     return;
   const joined: TreeNode<V> = {
-    generation: edition,
+    generation,
     leaf: first.leaf,
     // Use the parent's separator key, because the second node's first key is unused and may be
     // stale.

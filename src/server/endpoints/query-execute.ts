@@ -104,8 +104,8 @@ export class PreparedQueryExecutor {
     if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0)
       return undefined;
     const { datacenter } = settings;
-    const byChance = query.service.near === "" && request.source.near === "";
-    const instances = byChance
+    const needsShuffle = query.service.near === "" && request.source.near === "";
+    const instances = needsShuffle
       ? value.instances
       : orderQueryResults(value.instances, {
           state,
@@ -122,7 +122,7 @@ export class PreparedQueryExecutor {
     };
     return {
       execution: { found, failovers: 0, meta: { index, ...contact } },
-      needsShuffle: byChance,
+      needsShuffle,
       watch: (changed) => watch.wait(changed),
     };
   }

@@ -23,13 +23,13 @@ export class SnapshotEndpoint {
   constructor(
     {
       context,
-      leaderTasks: duties,
+      leaderTasks,
     }: { readonly context: ServerContext; readonly leaderTasks: LeaderTaskRunner },
     reads: ReadRouter,
     spoolDirectory: string,
   ) {
     this.#context = context;
-    this.#duties = duties;
+    this.#duties = leaderTasks;
     this.#reads = reads;
     this.#spoolDirectory = spoolDirectory;
   }

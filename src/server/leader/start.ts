@@ -54,7 +54,7 @@ export function startLeaderTasks(
     }
   };
   scope.use(hub.onEvents((events) => events.forEach(dispatch)));
-  const duties = scope.use(
+  const leaderTasks = scope.use(
     new LeaderTaskRunner(context, [
       { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
       { name: "restores", start: () => abortAbandonedRestore(context) },
@@ -80,6 +80,6 @@ export function startLeaderTasks(
           ]),
     ]),
   );
-  scope.use(hub.onReplaced(() => duties.restart()));
-  return { context, leaderTasks: duties, timers, autopilot, coordinates, orchestrator, replicator };
+  scope.use(hub.onReplaced(() => leaderTasks.restart()));
+  return { context, leaderTasks, timers, autopilot, coordinates, orchestrator, replicator };
 }

@@ -63,18 +63,16 @@ describe("loss of leader contact", () => {
       maxWaitMs: 1_000,
     });
     const ended: string[] = [];
-    for (const basis of ["leadership", "contact", undefined] as const satisfies readonly (
+    for (const requirement of ["leadership", "contact", undefined] as const satisfies readonly (
       | BlockingQueryRequirement
       | undefined
     )[]) {
       const read = (watch?: Parameters<typeof state.swarm.list>[1]) =>
         state.swarm.list("tasks", watch);
-      blocking
-        .wait({ minIndex: 5, waitMs: 1_000, requirement: basis, read, onCancel: undefined })
-        .on(
-          () => undefined,
-          (error) => ended.push(`${basis}: ${(error as { readonly code?: string }).code}`),
-        );
+      blocking.wait({ minIndex: 5, waitMs: 1_000, requirement, read, onCancel: undefined }).on(
+        () => undefined,
+        (error) => ended.push(`${requirement}: ${(error as { readonly code?: string }).code}`),
+      );
     }
 
     blocking.failWaiters("contact");

@@ -119,8 +119,8 @@ class TcpRelay implements Relay {
     this.#task?.destroy();
   }
 
-  #recordActivity({ fromClient: asked }: { readonly fromClient: boolean }): void {
-    this.#awaitingResponse = asked;
+  #recordActivity({ fromClient }: { readonly fromClient: boolean }): void {
+    this.#awaitingResponse = fromClient;
     this.#lastActivityAt = this.#clock.now();
   }
 

@@ -328,7 +328,7 @@ const START_FAILED = "starting container failed: ";
 async function withTaskError<T>(
   run: () => Promise<T>,
   {
-    ignoredStatuses: but = [],
+    ignoredStatuses = [],
     prefix = "",
   }: { readonly ignoredStatuses?: readonly number[]; readonly prefix?: string },
 ): Promise<T | undefined> {
@@ -336,7 +336,7 @@ async function withTaskError<T>(
     return await run();
   } catch (error) {
     if (!(error instanceof DockerApiError) || error.status === 503) throw error;
-    if (but.includes(error.status)) return undefined;
+    if (ignoredStatuses.includes(error.status)) return undefined;
     throw new TaskError(prefix + error.message, { cause: error });
   }
 }

@@ -16,24 +16,18 @@ interface LocalResource {
 }
 
 /** Creates the list and deregister routes for local services or checks. */
-export function createLocalRoutes({
-  kind: what,
-  list,
-  remove,
-  id,
-  summarySuffix: along,
-}: LocalResource): {
+export function createLocalRoutes({ kind, list, remove, id, summarySuffix }: LocalResource): {
   readonly listRoute: Route;
   readonly deregisterRoute: Route;
 } {
   const listRoute: Route = {
     method: "GET",
-    path: `/v1/agent/${what}s`,
-    description: `List the ${what}s of this agent`,
-    parameters: [queryParam("filter", "text", `A filter expression that ${what}s must match`)],
+    path: `/v1/agent/${kind}s`,
+    description: `List the ${kind}s of this agent`,
+    parameters: [queryParam("filter", "text", `A filter expression that ${kind}s must match`)],
     body: NO_BODY,
     responses: {
-      200: `${what === "service" ? "Services" : "Checks"} by id`,
+      200: `${kind === "service" ? "Services" : "Checks"} by id`,
       500: "The filter is invalid",
     },
     handle(call, context): RouteResponse {
@@ -43,8 +37,8 @@ export function createLocalRoutes({
   };
   const deregisterRoute: Route = {
     method: "PUT",
-    path: `/v1/agent/${what}/deregister/*id`,
-    description: `Deregister a ${what}${along}`,
+    path: `/v1/agent/${kind}/deregister/*id`,
+    description: `Deregister a ${kind}${summarySuffix}`,
     parameters: [id],
     body: NO_BODY,
     responses: { 200: "The entry is no longer registered" },

@@ -165,12 +165,13 @@ export const catalogRoutes: readonly Route[] = [
       }
       if (cache === undefined || !call.query.has("cached"))
         return jsonResponse(writeStringList(await context.backend.call("Catalog.Datacenters", {})));
-      const {
-        response: answer,
-        hit,
-        ageMs,
-      } = await cache.get("Catalog.Datacenters", {}, cacheControl, call.onGone);
-      return jsonResponse(writeStringList(answer), buildCacheHeaders(hit, ageMs));
+      const { response, hit, ageMs } = await cache.get(
+        "Catalog.Datacenters",
+        {},
+        cacheControl,
+        call.onGone,
+      );
+      return jsonResponse(writeStringList(response), buildCacheHeaders(hit, ageMs));
     },
   },
   {

@@ -37,13 +37,13 @@ export function printAclResource(
   { flags, terminal }: AclOutputContext,
 ): void {
   if (isJsonFormat(flags)) return printJson(row, terminal);
-  const { lines, endsWithBlankLine: endsBlank } = formatLines(
+  const { lines, endsWithBlankLine } = formatLines(
     layout.lines(row, { meta: flags.bool("meta"), listed: false }),
     layout.width,
     "",
   );
   for (const line of lines) terminal.print(line);
-  if (endsBlank) terminal.print("");
+  if (endsWithBlankLine) terminal.print("");
 }
 
 /** Prints each resource under a heading with its name. */

@@ -156,12 +156,12 @@ export class AgentAccess implements AgentAclService, HostAccess {
   }
 
   async setToken(name: string, token: string): Promise<void> {
-    const { tokens, tokenFile: kept } = this.#options;
+    const { tokens, tokenFile } = this.#options;
     const field = TOKEN_NAMES[name];
     if (field === undefined)
       throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
     tokens.set({ [field]: token });
-    await kept.save(tokens.all);
+    await tokenFile.save(tokens.all);
   }
 
   async #resolveToken(token: string): Promise<Authorizer> {

@@ -108,10 +108,10 @@ describe("ReadCache", () => {
     await backend.answer(tagsAt(5));
 
     assert.deepEqual(
-      (await Promise.all(both)).map(({ hit, ageMs, response: answer }) => [
+      (await Promise.all(both)).map(({ hit, ageMs, response }) => [
         hit,
         ageMs,
-        answer.meta.index,
+        response.meta.index,
       ]),
       [
         [false, 0, 5],
@@ -127,8 +127,8 @@ describe("ReadCache", () => {
       ],
     );
     await backend.answer(tagsAt(9));
-    const { hit, response: answer } = await services();
-    assert.deepEqual([hit, answer.meta.index], [true, 9]);
+    const { hit, response } = await services();
+    assert.deepEqual([hit, response.meta.index], [true, 9]);
   });
 
   it("blocks an up-to-date client until the index changes or its wait expires", async () => {

@@ -5,7 +5,7 @@ import { streamContainerLogs } from "../../../../src/agent/tasks/docker/logs.ts"
 import { DockerApiError, type Engine } from "../../../../src/lib/docker-client/index.ts";
 import type { LogLine } from "../../../../src/model/index.ts";
 
-const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+const logOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
 
 it("splits an endless line from a terminal, and keeps its text and timestamp", async () => {
   const chunk = "a b ".repeat(16_384);
@@ -18,7 +18,7 @@ it("splits an endless line from a terminal, and keeps its text and timestamp", a
     engine,
     container: "c",
     hasTerminal: true,
-    logOptions: wish,
+    logOptions,
     signal: new AbortController().signal,
   }))
     lines.push(...batch);
@@ -37,7 +37,7 @@ it("returns no lines for a missing container or a write-only log driver, and rep
       engine,
       container: "c",
       hasTerminal: false,
-      logOptions: wish,
+      logOptions,
       signal: new AbortController().signal,
     }).next();
   };

@@ -14,7 +14,7 @@ const at = (ms: number): MonotonicMs => ms as MonotonicMs;
 
 describe("ResponseCache", () => {
   it("caches a response on the second request, until it expires", () => {
-    for (const lastsMs of [SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS]) {
+    for (const ttlMs of [SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS]) {
       const cache = new ResponseCache();
       const put = (now: number): void =>
         cache.put("q", answer, {
@@ -22,14 +22,14 @@ describe("ResponseCache", () => {
           varies: false,
           now: at(now),
           chance: 0,
-          ttlMs: lastsMs,
+          ttlMs,
         });
       put(10_000);
       assert.equal(cache.get("q", at(10_001), 0), undefined);
-      const createdAt = 10_000 + lastsMs - 1;
+      const createdAt = 10_000 + ttlMs - 1;
       put(createdAt);
-      assert.equal(cache.get("q", at(createdAt + lastsMs - 1), 0)?.message, answer.message);
-      assert.equal(cache.get("q", at(createdAt + lastsMs), 0), undefined);
+      assert.equal(cache.get("q", at(createdAt + ttlMs - 1), 0)?.message, answer.message);
+      assert.equal(cache.get("q", at(createdAt + ttlMs), 0), undefined);
     }
   });
 

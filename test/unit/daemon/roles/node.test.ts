@@ -43,12 +43,12 @@ async function waitForLeadership(node: RunningNode): Promise<void> {
   );
 }
 
-async function withTempDir(run: (folder: string) => Promise<void>): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), "kvorum-node-"));
+async function withTempDir(run: (directory: string) => Promise<void>): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), "kvorum-node-"));
   try {
-    await run(folder);
+    await run(directory);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -69,8 +69,8 @@ describe("startNode", () => {
   });
 
   it("preserves its ID and data across a restart", () =>
-    withTempDir(async (folder) => {
-      const config = createServerConfig(1, { nodeId: "", dataDir: folder, bootstrap: true });
+    withTempDir(async (directory) => {
+      const config = createServerConfig(1, { nodeId: "", dataDir: directory, bootstrap: true });
       const ids: string[] = [];
       for (const round of [1, 2]) {
         await using scope = new Scope();
@@ -88,14 +88,14 @@ describe("startNode", () => {
     }));
 
   it("rejects a data directory that is already in use", () =>
-    withTempDir(async (folder) => {
+    withTempDir(async (directory) => {
       await using scope = new Scope();
-      await start(scope, createServerConfig(1, { dataDir: folder, bootstrap: true }));
+      await start(scope, createServerConfig(1, { dataDir: directory, bootstrap: true }));
 
       await assert.rejects(
         start(
           scope,
-          createServerConfig(2, { nodeId: "", dataDir: folder, rpcBind: "127.0.0.1:0" }),
+          createServerConfig(2, { nodeId: "", dataDir: directory, rpcBind: "127.0.0.1:0" }),
         ),
         { code: "disk" },
       );
@@ -131,9 +131,9 @@ describe("startNode", () => {
   });
 
   it("plans and performs a single-server recovery after quorum loss", () =>
-    withTempDir(async (folder) => {
+    withTempDir(async (directory) => {
       await using cluster = await TestCluster.start(2);
-      const config = createServerConfig(3, { dataDir: folder });
+      const config = createServerConfig(3, { dataDir: directory });
       const node = await cluster.add(3, config);
       await cluster.leader.backend.call("Operator.RaftAddPeer", {
         address: node.rpcAddress,
@@ -154,14 +154,14 @@ describe("startNode", () => {
         log: { level: "error", write: () => undefined },
       });
 
-      const plan = await planRecovery({ platform, directory: folder, address: "" });
+      const plan = await planRecovery({ platform, directory, address: "" });
       assert.equal(plan.before.length, 3);
       assert.deepEqual(
         plan.after.map((server) => server.id),
         [node.id],
       );
       assert.equal(plan.losses.length, 4);
-      await recoverCluster({ platform, directory: folder, address: "127.0.0.1:8300" });
+      await recoverCluster({ platform, directory, address: "127.0.0.1:8300" });
 
       const alone = await start(scope, config);
       await waitForLeadership(alone);
@@ -172,8 +172,8 @@ describe("startNode", () => {
     }));
 
   it("applies peers.json at startup and deletes it", () =>
-    withTempDir(async (folder) => {
-      const config = createServerConfig(1, { dataDir: folder, bootstrap: true });
+    withTempDir(async (directory) => {
+      const config = createServerConfig(1, { dataDir: directory, bootstrap: true });
       {
         await using scope = new Scope();
         await waitForLeadership(await start(scope, config));
@@ -183,7 +183,7 @@ describe("startNode", () => {
         { id: config.nodeId, address: "127.0.0.1:8300" },
         { id: other, address: "127.0.0.1:8301", non_voter: true },
       ];
-      await writeFile(join(folder, "raft", "peers.json"), JSON.stringify(peers));
+      await writeFile(join(directory, "raft", "peers.json"), JSON.stringify(peers));
       await using scope = new Scope();
 
       const node = await start(scope, config);
@@ -197,7 +197,7 @@ describe("startNode", () => {
         ],
       );
       await assert.rejects(
-        import("node:fs/promises").then(({ stat }) => stat(join(folder, "raft", "peers.json"))),
+        import("node:fs/promises").then(({ stat }) => stat(join(directory, "raft", "peers.json"))),
         { code: "ENOENT" },
       );
     }));
@@ -258,7 +258,9 @@ describe("servers whose addresses have all changed", () => {
         return wanted.join() === noted.join();
       });
     } finally {
-      await Promise.all(folders.map((folder) => rm(folder, { recursive: true, force: true })));
+      await Promise.all(
+        folders.map((directory) => rm(directory, { recursive: true, force: true })),
+      );
     }
   });
 });

@@ -46,7 +46,7 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
       runs++;
       return Promise.resolve({
         exitCode: 1,
-        output: { kept: Buffer.from("no such module"), totalBytes: 14 },
+        output: { retained: Buffer.from("no such module"), totalBytes: 14 },
         timedOut: false,
       });
     },

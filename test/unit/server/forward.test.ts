@@ -98,7 +98,7 @@ describe("Forwarder", () => {
     ] as const) {
       const follower = new Follower(undefined);
       const { call, asked } = createCall(false, {
-        runLocally: async () => "done",
+        here: async () => "done",
         b: async () => "done",
       });
       const response = follower.forwarder.run(call);

@@ -180,11 +180,11 @@ describe("ReadCache", () => {
     assert.equal((await first).hit, false);
     clock.advanceTo(2_500);
 
-    assert.deepEqual(await datacenters(), { answer: ["dc1"], hit: true, ageMs: 2_500 });
+    assert.deepEqual(await datacenters(), { response: ["dc1"], hit: true, ageMs: 2_500 });
     assert.equal((await datacenters({ ...ANY, maxAgeMs: 3_000 })).hit, true);
     const tooOld = datacenters({ ...ANY, maxAgeMs: 2_000 });
     await backend.answer(["dc1", "dc2"]);
-    assert.deepEqual(await tooOld, { answer: ["dc1", "dc2"], hit: false, ageMs: 0 });
+    assert.deepEqual(await tooOld, { response: ["dc1", "dc2"], hit: false, ageMs: 0 });
     const revalidated = assert.rejects(datacenters({ ...ANY, mustRevalidate: true }), {
       code: "no-leader",
     });

@@ -137,7 +137,7 @@ async function resolveTls({
   config,
   files,
   identity,
-  clusterCaCertificates: clusterAuthorities = [],
+  clusterCaCertificates = [],
 }: Sources): Promise<ResolvedTls> {
   const { tls, dns, autoConfig } = config;
   const {
@@ -179,7 +179,7 @@ async function resolveTls({
   const authorities = [
     ...configured,
     ...(autoEncrypt ? (identity?.authorities ?? []) : []),
-    ...(givesCertificates ? clusterAuthorities : []),
+    ...(givesCertificates ? clusterCaCertificates : []),
   ];
   const rules = {
     verifyIncoming,

@@ -170,7 +170,7 @@ function rejectServerImpersonation(
  * enabled, or if it is renewing its own `auto_config` certificate.
  */
 function mayBeClient(
-  { allowsClientRequests: givesToClients, introductions }: CertificateSignerOptions,
+  { allowsClientRequests, introductions }: CertificateSignerOptions,
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): boolean {
   if (caller === undefined) return false;
@@ -179,7 +179,7 @@ function mayBeClient(
     caller.verifyError === undefined &&
     caller.name !== "" &&
     caller.name === agentId;
-  return renews || givesToClients();
+  return renews || allowsClientRequests();
 }
 
 /** Returns the `auto_config` settings. Requires TLS, because they contain secrets. */

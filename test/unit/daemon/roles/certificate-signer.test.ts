@@ -15,7 +15,7 @@ const peer = (name: string, fault?: string): TlsPeer =>
 const UNAUTHENTICATED_PEER = peer("", "no certificate");
 
 /** Creates the signer of a server whose cluster has one other server, the agent `s2`. */
-async function createSigner({ givesToClients = false, introduces = true }) {
+async function createSigner({ allowsClientRequests = false, introduces = true }) {
   const cluster = { id: "c1", spec: { CAConfig: {} }, authority: await createCa("test", NOW) };
   const nodes = new Map([
     ["n2", { agentId: "s2", agentName: "server-2", spec: { Role: "manager" } }],
@@ -28,7 +28,7 @@ async function createSigner({ givesToClients = false, introduces = true }) {
     clock: { wall: () => NOW as never },
     datacenter: "dc1",
     domain: "consul",
-    allowsClientRequests: () => givesToClients,
+    allowsClientRequests: () => allowsClientRequests,
     introductions: introduces ? introductions : undefined,
     authorities: () => [],
   };
@@ -75,7 +75,7 @@ describe("certificate signer", () => {
   });
 
   it("rejects a request that claims a server's agent ID", async () => {
-    const sign = await createSigner({ givesToClients: true });
+    const sign = await createSigner({ allowsClientRequests: true });
     const { request } = await createCsr();
     await sign({ request, agentId: "a1" }, UNAUTHENTICATED_PEER);
     for (const more of [{}, { introduction }])

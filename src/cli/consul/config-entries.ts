@@ -28,7 +28,7 @@ export const configEntryWrite: Command = {
     if (file === undefined || flags.rest.length > 1)
       return failCommand(terminal, "Must provide exactly one FILE argument");
     return withApiClient(
-      { flags, terminal, fault: "Error writing config entry" },
+      { flags, terminal, errorPrefix: "Error writing config entry" },
       async (client) => {
         const text = await (file === "-" ? readStdinText(terminal) : readText(file));
         const entry = text.trimStart().startsWith("{")
@@ -59,7 +59,7 @@ export const configEntryRead: Command = {
     const path = getEntryPath(flags);
     if (path === undefined) return failCommand(terminal, MISSING_SELECTOR);
     return withApiClient(
-      { flags, terminal, fault: "Error reading config entry" },
+      { flags, terminal, errorPrefix: "Error reading config entry" },
       async (client) => {
         printJson(await client.json("GET", path), terminal);
         return 0;
@@ -77,7 +77,7 @@ export const configEntryList: Command = {
     const kind = flags.string("kind");
     if (kind === "") return failCommand(terminal, "Must specify the -kind parameter");
     return withApiClient(
-      { flags, terminal, fault: "Error listing config entries" },
+      { flags, terminal, errorPrefix: "Error listing config entries" },
       async (client) => {
         const entries = toObjectList(
           await client.json("GET", `/v1/config/${encodeURIComponent(kind)}`),
@@ -98,7 +98,7 @@ export const configEntryDelete: Command = {
     const path = getEntryPath(flags);
     if (path === undefined) return failCommand(terminal, MISSING_SELECTOR);
     return withApiClient(
-      { flags, terminal, fault: "Error deleting config entry" },
+      { flags, terminal, errorPrefix: "Error deleting config entry" },
       async (client) => {
         const deleted = await client.json("DELETE", path, { query: getCasQuery(flags) });
         if (deleted === false)

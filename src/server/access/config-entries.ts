@@ -3,13 +3,13 @@ import type { AuthorizationContext } from "./gate.ts";
 
 /** Reports whether the requester may access an entry. Unknown kinds require the `mesh` rule. */
 export function canAccessConfigEntry(
-  { may }: AuthorizationContext,
+  { authorizer }: AuthorizationContext,
   { kind, name }: Pick<ConfigEntryInput, "kind" | "name">,
   access: "read" | "write",
 ): boolean {
   const rule = CONFIG_ENTRY_KINDS.get(kind)?.[access] ?? "mesh";
   if (rule === "anyone") return true;
   return rule === "service"
-    ? may.allows("service", name, access)
-    : may.allowsGlobal("mesh", access);
+    ? authorizer.allows("service", name, access)
+    : authorizer.allowsGlobal("mesh", access);
 }

@@ -199,7 +199,7 @@ export const catalogRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/catalog/services",
-    about: "List the names of all services with their tags",
+    description: "List the names of all services with their tags",
     parameters: [META, FILTER, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
     body: NO_BODY,
     responses: { 200: "A map of service names to tags" },

@@ -30,10 +30,10 @@ export const configEntryRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/config",
-    about: "Store a config entry, which has no effect",
+    description: "Store a config entry, which has no effect",
     parameters: [CAS, ...WRITE_PARAMETERS],
     body: jsonBody("Kind, Name and the fields of the kind"),
-    answers: {
+    responses: {
       200: "true, or false if `cas` did not match",
       400: "The entry is invalid or would restrict access",
     },
@@ -55,10 +55,10 @@ export const configEntryRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/config/*name",
-    about: "Read a config entry, or list the entries of a kind",
+    description: "Read a config entry, or list the entries of a kind",
     parameters: [PATH, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The entry or list", 404: "The entry does not exist" },
+    responses: { 200: "The entry or list", 404: "The entry does not exist" },
     async handle(call, context) {
       rejectNamespace(call);
       const options = readOptions(call, context);
@@ -84,10 +84,10 @@ export const configEntryRoutes: readonly Route[] = [
   {
     method: "DELETE",
     path: "/v1/config/*name",
-    about: "Delete a config entry",
+    description: "Delete a config entry",
     parameters: [PATH, CAS, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "An empty object or, with `cas`, whether the entry was deleted" },
+    responses: { 200: "An empty object or, with `cas`, whether the entry was deleted" },
     async handle(call, context) {
       const { kind, name } = parsePath(call);
       if (kind === "" || name === undefined)

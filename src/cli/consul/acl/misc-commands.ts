@@ -13,7 +13,7 @@ export const aclBootstrapCommand: Command = {
   api: ACL_API_FLAGS,
   flags: OUTPUT_FLAGS,
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Failed ACL bootstrapping" }, async (client) => {
+    withApiClient({ flags, terminal, errorPrefix: "Failed ACL bootstrapping" }, async (client) => {
       const [file] = flags.rest;
       const secret =
         file === undefined

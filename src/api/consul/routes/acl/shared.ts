@@ -134,7 +134,7 @@ export function createAclListRoute<T extends AclTable>(
   return aclRoute({
     method: "GET",
     path,
-    about,
+    description,
     parameters: [...filters.map(({ by, matches, ...parameter }) => parameter), ...READ_PARAMETERS],
     body: NO_BODY,
     responses: { 200: "A list of the matching entries" },

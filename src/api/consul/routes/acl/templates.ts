@@ -30,7 +30,7 @@ export const templateRoutes: readonly Route[] = [
     {
       method: "GET",
       path: "/v1/acl/templated-policies",
-      about: "List the policy templates",
+      description: "List the policy templates",
       parameters: [],
       body: NO_BODY,
     },
@@ -43,7 +43,7 @@ export const templateRoutes: readonly Route[] = [
     {
       method: "GET",
       path: "/v1/acl/templated-policy/name/*name",
-      about: "Read a policy template",
+      description: "Read a policy template",
       parameters: [NAME],
       body: NO_BODY,
     },
@@ -57,7 +57,7 @@ export const templateRoutes: readonly Route[] = [
     {
       method: "POST",
       path: "/v1/acl/templated-policy/preview/*name",
-      about: "Show the policy that a template generates",
+      description: "Show the policy that a template generates",
       parameters: [NAME],
       body: jsonBody("Name"),
     },
@@ -67,16 +67,19 @@ export const templateRoutes: readonly Route[] = [
 
 /** Creates a route that requires `acl:read`. */
 function createTemplateRoute(
-  head: Omit<Route, "handle" | "answers">,
+  head: Omit<Route, "handle" | "responses">,
   respond: (call: Call) => JsonObject,
 ): Route {
   return aclRoute({
     ...head,
-    answers: { 200: "The templates or the policy", 400: "The template or its variable is invalid" },
+    responses: {
+      200: "The templates or the policy",
+      400: "The template or its variable is invalid",
+    },
     async handle(call, context) {
-      const may = await context.access.authorizer(call.token);
-      withDenialDetail(may, () => {
-        if (!may.allowsGlobal("acl", "read"))
+      const authorizer = await context.access.authorizer(call.token);
+      withDenialDetail(authorizer, () => {
+        if (!authorizer.allowsGlobal("acl", "read"))
           throw new KvorumError("permission-denied", "Permission denied");
       });
       return jsonResponse(writeJson(respond(call)));

@@ -52,7 +52,7 @@ export const tokenRoutes: readonly Route[] = [
     description: "Create the initial management token; allowed only once",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("BootstrapSecret (optional)"),
-    answers: {
+    responses: {
       200: "The token",
       403: "ACLs are already bootstrapped; the message contains the reset index",
     },

@@ -12,7 +12,7 @@ import { CorruptError } from "./errors.ts";
  */
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
-export const LATEST_DATA_FORMAT_VERSION = 3;
+export const LATEST_DATA_FORMAT_VERSION = 4;
 
 export interface DataDirectoryFormat {
   /** The data directory holds no data newer than this log version. */

@@ -10,10 +10,10 @@ export const operatorStateRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/operator/autopilot/state",
-    about: "Show the leader, the voters and the health of each server",
+    description: "Show the leader, the voters and the health of each server",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The state, even if the cluster is unhealthy" },
+    responses: { 200: "The state, even if the cluster is unhealthy" },
     async handle(call, context) {
       const options = readOptions(call, context);
       const health = await context.backend.call("Operator.AutopilotHealth", { options });
@@ -23,13 +23,13 @@ export const operatorStateRoutes: readonly Route[] = [
   {
     method: "POST",
     path: "/v1/operator/raft/transfer-leader",
-    about: "Transfer leadership to another server",
+    description: "Transfer leadership to another server",
     parameters: [
       queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"),
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: { 200: "Success", 500: "No server can take over leadership" },
+    responses: { 200: "Success", 500: "No server can take over leadership" },
     async handle(call, context) {
       const options = writeOptions(call, context);
       await context.backend.call("Operator.RaftTransferLeader", {

@@ -258,6 +258,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       "Generates a gossip encryption key",
       async () => (await import("./consul/keygen.ts")).keygenCommand,
     ),
+    kubeconfig: leafCommand(
+      "Prints a configuration for kubectl and Helm (Kvorum only)",
+      async () => (await import("./kubeconfig.ts")).kubeconfigCommand,
+    ),
     keyring: leafCommand(
       "Manages gossip encryption keys",
       async () => (await import("./consul/keyring.ts")).keyringCommand,

@@ -37,6 +37,7 @@ export {
   type RemovedCatalogIds,
   translateCutoffs,
 } from "./removals.ts";
+export * from "./resource-methods.ts";
 export * from "./resources.ts";
 export * from "./schemas.ts";
 export {

@@ -59,6 +59,7 @@ import type {
   ServerStats,
 } from "./operator.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
+import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
   autopilotInputSchema,
   coordinateSchema,
@@ -144,6 +145,7 @@ const logChunk = record<TaskLogChunk>({
  * and leader forwarding are derived from this table.
  */
 export const RPC_METHODS = {
+  ...RESOURCE_METHODS,
   "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, returns<boolean>()),
   "KV.Get": defineReadMethod({ key: byteString }, returns<KvEntry | undefined>()),
   "KV.List": defineReadMethod(

@@ -28,6 +28,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "model/acl": ["model", "lib/hcl"],
   "model/filter": ["model"],
   "model/kubernetes": [],
+  "model/kubernetes/schema": ["model/kubernetes"],
   "cluster/gossip": ["lib/platform", "model", "cluster/gossip/core"],
   "cluster/gossip/core": [],
   "cluster/raft": ["lib/platform", "cluster/raft/core"],
@@ -40,6 +41,8 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "model/acl",
     "server/state",
     "model/filter",
+    "model/kubernetes",
+    "server/resource-store",
     "server/event-log",
     "cluster/raft",
     "cluster/rpc",
@@ -48,7 +51,14 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "server/auth-methods": ["lib/platform", "model/filter", "server"],
   "server/event-log": ["model"],
   "server/snapshot-archive": ["lib/platform"],
-  "server/state": ["model"],
+  "server/resource-store": [
+    "lib/platform",
+    "model",
+    "model/kubernetes",
+    "model/kubernetes/schema",
+    "server/state",
+  ],
+  "server/state": ["model", "model/kubernetes"],
   orchestrator: [
     "lib/platform",
     "lib/pki",
@@ -77,6 +87,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "api/consul": ["lib/platform", "model", "api/callers", "model/acl", "model/filter"],
   "api/dns": ["lib/platform", "model"],
   "api/docker": ["lib/platform", "model", "api/callers", "lib/docker-client"],
+  "api/kubernetes": ["lib/platform", "model", "model/kubernetes", "model/kubernetes/schema"],
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
   "daemon/embed": [
     "lib/platform",
@@ -100,6 +111,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "agent/network/overlay",
     "agent/network/proxy",
     "api/docker",
+    "api/kubernetes",
     "agent/discovery",
     "api/dns",
     "daemon/roles",
@@ -156,6 +168,7 @@ export const PURE_MODULES: readonly string[] = [
   "lib/hcl",
   "model/acl",
   "model/kubernetes",
+  "model/kubernetes/schema",
 ];
 
 /** Returns the module that contains a path, or undefined for a path outside `src/`. */

@@ -8,6 +8,7 @@ import type {
   CheckTransition,
   EngineRequest,
   EngineResponse,
+  KubernetesEndpoint,
   LocalCheck,
   LocalService,
   MethodRequest,
@@ -155,6 +156,8 @@ export interface MemberSuspicion {
 export interface SwarmMember {
   /** This agent's swarm node ID, or empty if it is not in a swarm. */
   readonly nodeId?: string;
+  /** The listener of the Kubernetes API, which only servers have. */
+  readonly kubernetes?: { open(adminToken: string): Promise<KubernetesEndpoint> } | undefined;
   /** Handles a request locally. Returns `undefined` if the leader must handle it. */
   response(request: EngineRequest, token: string): Promise<EngineResponse> | undefined;
   /** Returns whether a request carries its own credential and therefore needs no ACL token. */

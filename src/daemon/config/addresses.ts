@@ -18,6 +18,7 @@ export interface AgentAddresses {
   readonly httpListen: readonly string[];
   readonly httpsListen: readonly string[];
   readonly dnsListen: readonly string[];
+  readonly kubernetesAddr: string;
   readonly taggedAddresses: Readonly<Record<string, string>>;
 }
 
@@ -47,6 +48,7 @@ export function readPorts(reader: ConfigReader): Ports {
     https: port("https"),
     dns: port("dns"),
     grpc: port("grpc"),
+    kubernetes: port("kubernetes"),
     serfLan: port("serf_lan"),
     serfWan: port("serf_wan"),
   };
@@ -94,6 +96,7 @@ export function readAddresses(
       port: ports.dns,
       interfaces,
     }),
+    kubernetesAddr: readSingleAddress(reader, "addresses.kubernetes", interfaces) ?? bindAddr,
     taggedAddresses: buildTaggedAddresses(reader, advertiseAddr, advertiseAddrWan),
   };
 }

@@ -139,6 +139,7 @@ function assemble(
     bootstrap: reader.bool("bootstrap") || expect === 1,
     bootstrapExpect: expect === 1 ? 0 : expect,
     bindAddr: addresses.bindAddr,
+    kubernetes: { address: addresses.kubernetesAddr, port: ports.kubernetes },
     advertiseAddr: addresses.advertiseAddr,
     advertiseAddrWan: addresses.advertiseAddrWan,
     clientAddrs: addresses.clientAddrs,

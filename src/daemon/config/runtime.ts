@@ -26,6 +26,7 @@ export interface Ports {
   readonly https: number;
   readonly dns: number;
   readonly grpc: number;
+  readonly kubernetes: number;
   readonly serfLan: number;
   readonly serfWan: number;
 }
@@ -120,6 +121,8 @@ export interface EngineSettings {
  */
 export interface RuntimeConfig extends SettingValues<typeof GENERAL_SETTINGS> {
   readonly devMode: boolean;
+  /** Where a server listens for the Kubernetes API. A port of -1 disables it. */
+  readonly kubernetes: { readonly address: string; readonly port: number };
   readonly server: boolean;
   readonly datacenter: string;
   readonly primaryDatacenter: string;

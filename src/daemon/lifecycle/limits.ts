@@ -64,3 +64,9 @@ export const CATCH_UP_TIMEOUT_MS = 10_000;
  * Poll interval while catching up. A follower usually learns of a commit within a few milliseconds.
  */
 export const CATCH_UP_POLL_INTERVAL_MS = 10;
+/** The Kubernetes API's certificate is kept in memory, and renewed after half of this time. */
+export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
+/** Interval at which the Kubernetes listener checks its certificate and retries a taken port. */
+export const KUBERNETES_CHECK_MS = 60_000;
+/** Waiting checks of the Kubernetes listener. Each takes milliseconds. */
+export const MAX_QUEUED_KUBERNETES_CHECKS = 256;

@@ -58,6 +58,9 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     get nodeId(): string {
       return member?.state().nodeId ?? "";
     },
+    get kubernetes() {
+      return member?.kubernetes;
+    },
     response: (request, token) =>
       member === undefined
         ? undefined

@@ -41,6 +41,7 @@ import { SwarmRequestError } from "./errors.ts";
 import { gatherLogs } from "./gather-logs.ts";
 import { renewIdentity } from "./identity.ts";
 import { startJoinListener } from "./join-listener.ts";
+import { KubernetesListener } from "./kubernetes-listener.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
 import type { Membership, MembershipFile } from "./membership.ts";
 import { NodeAdmission } from "./node-admission.ts";
@@ -82,6 +83,7 @@ export class SwarmNode implements AsyncDisposable {
   /** Resolves once autolock has been disabled on an agent that is not a manager. */
   #autolockEnded: Promise<void> = Promise.resolve();
   #joinListenerAgent: RunningNode | undefined;
+  #kubernetes: KubernetesListener | undefined;
 
   constructor(deps: SwarmNodeDeps) {
     this.#deps = deps;
@@ -111,6 +113,10 @@ export class SwarmNode implements AsyncDisposable {
 
   get agent(): RunningNode | RunningClient {
     return this.#deps.inner.agent;
+  }
+
+  get kubernetes(): KubernetesListener | undefined {
+    return this.#kubernetes;
   }
 
   get overlay(): Overlay | undefined {
@@ -356,6 +362,8 @@ export class SwarmNode implements AsyncDisposable {
     scope.spawn("certificate", (signal) => this.#credentials.runCertificateRenewal(agent, signal));
     const { platform, environment, engine, overlay, overlayError } = this.#deps;
     const autolock = this.#startAutolock(agent, scope);
+    this.#kubernetes =
+      "raft" in agent ? scope.use(new KubernetesListener(agent, platform)) : undefined;
     const tasks = scope.use(
       new NodeTasks({
         agent,

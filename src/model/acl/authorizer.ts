@@ -24,6 +24,8 @@ export interface Authorizer {
   allowsIntentions(service: string, access: "read" | "write"): boolean;
   /** Whether the token may save and restore snapshots. */
   readonly allowsSnapshots: boolean;
+  /** Whether one of the token's policies has a `host` rule. */
+  readonly hasHostRule: boolean;
   /**
    * Describes the most recent denial, such as `key "a/b": write, token 7c5a…`. Empty if there was
    * none.
@@ -118,6 +120,7 @@ export function createAuthorizer(
         service,
         access,
       ),
+    hasHostRule: policies.some((policy) => policy.whole.host !== undefined),
     get allowsSnapshots() {
       return recordDecision(decide(whole.acl, "write"), "acl", undefined, "write");
     },

@@ -93,6 +93,9 @@ export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
   };
 }
 
+/** Marks the storage class of claims that name none. */
+export const DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class";
+
 export interface StorageClass extends KubeObject<"StorageClass"> {
   readonly provisioner: string;
   readonly reclaimPolicy?: "Retain" | "Delete";

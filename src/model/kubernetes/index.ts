@@ -1,4 +1,6 @@
-export type * from "./cluster.ts";
+export * from "./cluster.ts";
+export type * from "./failure.ts";
+export * from "./host-access.ts";
 export * from "./kinds.ts";
 export * from "./meta.ts";
 export * from "./networking.ts";

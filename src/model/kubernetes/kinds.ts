@@ -25,6 +25,9 @@ import type {
   StatefulSet,
 } from "./workloads.ts";
 
+/** The release whose API is served. Charts would read a suffix after `-` as a prerelease. */
+export const KUBERNETES_VERSION = "v1.34.0+kvorum";
+
 export interface KindInfo {
   /** Empty for the core group. */
   readonly group: string;

@@ -52,6 +52,8 @@ export interface ClusterRow extends Row {
    * manager.
    */
   readonly restricted?: boolean;
+  /** Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token. */
+  readonly kubernetes?: { readonly token: string };
 }
 
 export interface CaRotationState {

@@ -15,6 +15,7 @@ import {
   throwPermissionDenied,
 } from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
+import { RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
   canReadNode,
@@ -60,6 +61,7 @@ const listsKeys = {
  * method, so omitting one is a compile error. `Status` methods need no token, as in Consul.
  */
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
+  ...RESOURCE_ACL_CHECKS,
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
   "KV.Get": {
     enter: ({ authorizer }, { key }) => requirePermission(authorizer.allows("key", key, "read")),

@@ -22,6 +22,7 @@ import { readJoinVersion } from "./node-tokens.ts";
 import { findQueryResults, queryNotFoundError, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
 import { normalizeTxn } from "./registration.ts";
+import { readResourceChanges, readResources } from "./resources.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
 /** The methods that read replicated state and return an index. */
@@ -92,6 +93,9 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     const { index, value: cluster } = state.swarm.cluster(watch);
     return { index, value: cluster === undefined ? [] : getTrustedCaCertificates(cluster) };
   },
+  "Kubernetes.Allowed": () => ({ index: 1, value: true }),
+  "Kubernetes.List": (state, { target }) => readResources(state, target),
+  "Kubernetes.Changes": readResourceChanges,
   "Swarm.Restricted": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
     // Treat a swarm that is still being created as restricted, because new swarms start out

@@ -35,6 +35,7 @@ import {
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
 import { fetchRaftServerStates, traceEntry } from "./raft.ts";
+import { enableKubernetes, removeResource, writeResource } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
 
@@ -135,6 +136,9 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Swarm.Detach": (deps, request) => requireOrchestrator(deps).detach(request),
   "Swarm.Traffic": (deps, request) => requireOrchestrator(deps).traffic(request),
   "Swarm.Retire": (deps, request) => requireOrchestrator(deps).retire(request),
+  "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
+  "Kubernetes.Write": ({ context }, request) => writeResource(context, request),
+  "Kubernetes.Delete": ({ context }, request) => removeResource(context, request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),

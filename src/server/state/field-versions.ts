@@ -142,6 +142,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
 
   // Kubernetes objects
+  "clusters/kubernetes": [3, "reject"],
   "swarm.write/changes.table=resources": [3, "reject"],
   ...declareRequired(
     3,

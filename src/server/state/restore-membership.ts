@@ -59,6 +59,7 @@ function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
   const { defaultAddressPools, subnetSize } = backup;
   transfer.restored.objects.remove("clusters", backup.id);
   putRow(transfer, "clusters", {
+    ...(backup.kubernetes && { kubernetes: backup.kubernetes }),
     ...cluster,
     spec: { ...backup.spec, CAConfig, EncryptionConfig },
     defaultAddressPools,

@@ -64,7 +64,17 @@ export function createServerConfig(
     advertiseAddr: "127.0.0.1",
     advertiseAddrWan: "127.0.0.1",
     clientAddrs: [],
-    ports: { server: 0, http: -1, https: -1, dns: -1, grpc: -1, serfLan: -1, serfWan: -1 },
+    kubernetes: { address: "127.0.0.1", port: -1 },
+    ports: {
+      server: 0,
+      http: -1,
+      https: -1,
+      dns: -1,
+      grpc: -1,
+      kubernetes: -1,
+      serfLan: -1,
+      serfWan: -1,
+    },
     rpcBind: "127.0.0.1:0",
     rpcAdvertise: "127.0.0.1:0",
     taggedAddresses: {

@@ -16,6 +16,7 @@ import { instanceRoutes } from "./instances.ts";
 import { internalRoutes } from "./internal.ts";
 import { journalRoutes } from "./journal.ts";
 import { keyringRoutes } from "./keyring.ts";
+import { kubernetesRoutes } from "./kubernetes.ts";
 import { kvRoutes } from "./kv.ts";
 import { uiListRoutes } from "./lists.ts";
 import { meshRoutes } from "./mesh.ts";
@@ -58,6 +59,7 @@ export const ROUTES: readonly Route[] = [
   ...watchRoutes,
   ...coordinateRoutes,
   ...engineRoutes,
+  ...kubernetesRoutes,
   ...aclRoutes,
   ...configEntryRoutes,
   ...meshRoutes,

@@ -44,6 +44,10 @@ export const ADDRESS_SETTINGS: readonly SettingEntry[] = [
     "addresses.grpc",
     "Accepted for compatibility with Consul configuration files. Kvorum has no gRPC server.",
   ),
+  stringSetting(
+    "addresses.kubernetes",
+    "Listen address for the Kubernetes API. Defaults to `bind_addr`.",
+  ),
   stringMapSetting(
     "tagged_addresses",
     "Additional named addresses of this node to publish in the catalog.",
@@ -51,6 +55,11 @@ export const ADDRESS_SETTINGS: readonly SettingEntry[] = [
   intSetting("ports.dns", "Port for the DNS server.", { default: 8600, flag: "dns-port" }),
   intSetting("ports.http", "Port for the HTTP API.", { default: 8500, flag: "http-port" }),
   intSetting("ports.https", "Port for the HTTPS API.", { default: -1, flag: "https-port" }),
+  intSetting(
+    "ports.kubernetes",
+    "Port for the Kubernetes API, which servers open once `kvorum kubeconfig` has turned it on.",
+    { default: 6443, flag: "kubernetes-port" },
+  ),
   intSetting("ports.serf_lan", "Port for LAN gossip within the datacenter.", {
     default: 8301,
     flag: "serf-lan-port",

@@ -130,6 +130,13 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Detach": ownNode,
   "Swarm.Retire": ({ nodeId, taskId }) => ({ kind: "node", nodeId, taskId, allowsUnknown: false }),
 
+  "Kubernetes.Enable": adminPeerRule,
+  "Kubernetes.Allowed": adminPeerRule,
+  "Kubernetes.List": adminPeerRule,
+  "Kubernetes.Changes": adminPeerRule,
+  "Kubernetes.Write": adminPeerRule,
+  "Kubernetes.Delete": adminPeerRule,
+
   "Status.Leader": open,
   "Status.LogVersion": open,
   "Status.Peers": open,

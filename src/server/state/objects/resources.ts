@@ -1,5 +1,6 @@
 import { object, text } from "../../../lib/util/schema.ts";
 import type { ResourceRow } from "../../../model/index.ts";
+import type { Service } from "../../../model/kubernetes/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";
 
@@ -10,5 +11,12 @@ export const RESOURCE_TABLE: ObjectTable<ResourceRow> = {
     text(stored["kind"], `${path}.object.kind`);
     object(stored["metadata"], `${path}.object.metadata`);
   },
+  unique: ({ object: stored }) => (stored.kind === "Service" ? listAllocations(stored) : []),
   topics: (before, after) => [TOPIC.resources((after ?? before)?.object.kind ?? "")],
 };
+
+/** Returns the cluster IP and the node ports that no other service may have. */
+function listAllocations({ spec: { clusterIP = "None", ports = [] } }: Service): readonly string[] {
+  const nodePorts = ports.flatMap(({ nodePort }) => nodePort?.toString() ?? []);
+  return clusterIP === "None" ? nodePorts : [clusterIP, ...nodePorts];
+}

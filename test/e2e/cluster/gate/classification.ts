@@ -48,7 +48,7 @@ const ROUTES = {
   `,
   admin: `
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
-    POST /v1/operator/raft/transfer-leader;
+    POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;
     PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
     PUT /v1/operator/autopilot/configuration; GET,POST,PUT,DELETE /v1/operator/keyring;
     GET,PUT /v1/snapshot; GET /v1/agent/monitor; PUT /v1/agent/reload;
@@ -88,6 +88,8 @@ const METHODS = {
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
+    Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
+    Kubernetes.Delete;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `

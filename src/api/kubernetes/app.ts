@@ -1,0 +1,101 @@
+import Koa, { type Context } from "koa";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { REVIEW_API_VERSION, REVIEW_PLURAL, reviewAccess } from "./access-review.ts";
+import { authenticate } from "./authenticate.ts";
+import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
+import { findDiscoveryDocument } from "./discovery.ts";
+import type { KubernetesApiOptions } from "./interfaces.ts";
+import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
+import { findOpenApiDocument } from "./openapi.ts";
+import { authorizePodStream, getPodStreams } from "./pod-streams.ts";
+import { getObject, listObjects } from "./read.ts";
+import { type ApiRequest, readFlag } from "./request.ts";
+import { getApiPath, POD_STREAMS } from "./resources.ts";
+import { methodNotAllowed, parseRoute } from "./route.ts";
+import { toStatus } from "./status.ts";
+import { WatchServer } from "./watch.ts";
+import { createObject, patchObject, replaceObject } from "./write.ts";
+
+/** The handlers, by the kind of path and the method. */
+const HANDLERS: ReadonlyMap<string, (request: ApiRequest) => Promise<object>> = new Map([
+  ["collection GET", listObjects],
+  ["collection POST", createObject],
+  ["collection DELETE", deleteCollection],
+  ["object DELETE", deleteObject],
+  ["eviction POST", evictPod],
+  ...["object", "status", "scale"].flatMap(
+    (path) =>
+      [
+        [`${path} GET`, getObject],
+        [`${path} PUT`, replaceObject],
+        [`${path} PATCH`, patchObject],
+      ] as const,
+  ),
+]);
+const REVIEW_PATH = `${getApiPath(REVIEW_API_VERSION)}/${REVIEW_PLURAL}`;
+
+export function createApp(options: KubernetesApiOptions): Koa {
+  const { logger } = options;
+  const watches = new WatchServer(logger);
+  const app = new Koa();
+  app.on("error", (error) => logger.debug("Connection failed", { error: getErrorMessage(error) }));
+  return app.use(async (http) => {
+    const warnings: string[] = [];
+    try {
+      const body = await handle(http, { options, watches, warnings });
+      if (body !== undefined) http.body = body;
+    } catch (error) {
+      const status = toStatus(error, logger);
+      if (http.headerSent) http.res.destroy();
+      http.respond = !http.headerSent;
+      http.status = status.code;
+      http.body = status;
+      // Discards the rest of the body, so that the client gets to read the response.
+      http.req.resume();
+    }
+    if (warnings.length > 0) http.set("Warning", formatWarnings(warnings));
+  });
+}
+
+interface HandlerDeps {
+  readonly options: KubernetesApiOptions;
+  readonly watches: WatchServer;
+  readonly warnings: string[];
+}
+
+/** Returns the response body, or `undefined` if the handler has streamed the response itself. */
+async function handle(
+  http: Context,
+  { options, watches, warnings }: HandlerDeps,
+): Promise<unknown> {
+  const { method, path } = http;
+  const client = await authenticate(options, http.req);
+  if (path === REVIEW_PATH && method === "POST") return reviewAccess(http, client);
+  const document = findDiscoveryDocument(path.replace(/\/$/, "")) ?? findOpenApiDocument(path);
+  if (document !== undefined) {
+    if (method !== "GET") throw methodNotAllowed();
+    return document;
+  }
+  const route = parseRoute(path);
+  const query = new URLSearchParams(http.querystring);
+  if (POD_STREAMS.some((name) => name === route.subresource)) {
+    const stream = await authorizePodStream(client, route, { message: http.req, query });
+    http.respond = false;
+    http.status = 200;
+    return getPodStreams(options).serve(stream, http.res);
+  }
+  const { clock, random } = options;
+  const request = { ...route, http, query, client, warnings, clock, random };
+  if (method === "GET" && readFlag(query, "watch")) return watches.serve(request);
+  const pathKind = route.subresource ?? (route.target.name === "" ? "collection" : "object");
+  const handler = HANDLERS.get(`${pathKind} ${method}`);
+  if (handler === undefined) throw methodNotAllowed();
+  return handler(request);
+}
+
+function formatWarnings(warnings: readonly string[]): string[] {
+  return [...new Set(warnings)].slice(0, MAX_WARNINGS).map((warning) => {
+    const printable = warning.slice(0, MAX_WARNING_LENGTH).replace(/[^ -~]/g, "?");
+    return `299 - ${JSON.stringify(printable)}`;
+  });
+}

@@ -1,0 +1,147 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import type {
+  Backend,
+  MethodRequest,
+  MethodResponse,
+  ReadOptions,
+  ResourceTarget,
+  ResourceWriteResult,
+} from "../../model/index.ts";
+import type { AnyObject } from "../../model/kubernetes/index.ts";
+import {
+  type Fields,
+  forbidden,
+  notFound,
+  StatusError,
+} from "../../model/kubernetes/schema/index.ts";
+import { MAX_WATCH_STALENESS_MS, WATCH_POLL_MS } from "./limits.ts";
+
+/** An object as clients see it, with its `resourceVersion`. */
+export type VersionedObject = AnyObject & Fields;
+
+export interface WriteOutcome {
+  readonly object: VersionedObject;
+  readonly isRemoved: boolean;
+}
+
+/** Calls the resource RPCs with one caller's token. Reports refusals as `StatusError`. */
+export class ResourceClient {
+  readonly token: string;
+  readonly #backend: Backend;
+  readonly #options: ReadOptions;
+
+  constructor(backend: Backend, token: string) {
+    this.token = token;
+    this.#backend = backend;
+    this.#options = {
+      datacenter: "",
+      token,
+      consistency: "default",
+      maxStaleMs: undefined,
+      minIndex: 0,
+      maxWaitMs: 0,
+      filter: "",
+    };
+  }
+
+  /** Rejects with `permission-denied` if the token is unknown. */
+  async isAllowed(
+    target: ResourceTarget,
+    access: MethodRequest<"Kubernetes.Allowed">["access"],
+  ): Promise<boolean> {
+    const request = { target, access, options: this.#options };
+    return (await this.#backend.call("Kubernetes.Allowed", request)).value;
+  }
+
+  async list(
+    target: ResourceTarget,
+  ): Promise<{ readonly objects: readonly VersionedObject[]; readonly index: number }> {
+    const { value } = await explainDenial(target, "read", async () =>
+      this.#backend.call("Kubernetes.List", { target, options: this.#options }),
+    );
+    const objects = value.rows.map((row) => withVersion(row.object, row.modifyIndex));
+    return { objects, index: value.index };
+  }
+
+  async find(target: ResourceTarget): Promise<VersionedObject | undefined> {
+    return (await this.list(target)).objects[0];
+  }
+
+  async get(target: ResourceTarget): Promise<VersionedObject> {
+    const object = await this.find(target);
+    if (object === undefined) throw notFound(target);
+    return object;
+  }
+
+  /** Waits for changes after `index`. Returns none after a timeout or an abort. */
+  async waitForChanges(
+    target: ResourceTarget,
+    index: number,
+    signal: AbortSignal,
+  ): Promise<MethodResponse<"Kubernetes.Changes">["value"]> {
+    const options: ReadOptions = {
+      ...this.#options,
+      consistency: "stale",
+      maxStaleMs: MAX_WATCH_STALENESS_MS,
+      minIndex: index,
+      maxWaitMs: WATCH_POLL_MS,
+    };
+    let cancel: (() => void) | undefined;
+    const onAbort = (): void => cancel?.();
+    signal.addEventListener("abort", onAbort);
+    try {
+      const { value } = await explainDenial(target, "read", async () =>
+        this.#backend.call("Kubernetes.Changes", { target, options }, (each) => (cancel = each)),
+      );
+      return value;
+    } finally {
+      signal.removeEventListener("abort", onAbort);
+    }
+  }
+
+  write(request: Omit<MethodRequest<"Kubernetes.Write">, "options">): Promise<WriteOutcome> {
+    const options = { datacenter: "", token: this.token };
+    return explainDenial(request.target, "write", async () =>
+      toOutcome(await this.#backend.call("Kubernetes.Write", { ...request, options })),
+    );
+  }
+
+  delete(request: Omit<MethodRequest<"Kubernetes.Delete">, "options">): Promise<WriteOutcome> {
+    const options = { datacenter: "", token: this.token };
+    return explainDenial(request.target, "write", async () =>
+      toOutcome(await this.#backend.call("Kubernetes.Delete", { ...request, options })),
+    );
+  }
+}
+
+/** Adds the `resourceVersion`. The result of a dry run that creates an object has index 0. */
+export function withVersion(object: AnyObject, index: number): VersionedObject {
+  const version = index > 0 && { resourceVersion: String(index) };
+  return { ...object, metadata: { ...object.metadata, ...version } };
+}
+
+function toOutcome(result: ResourceWriteResult): WriteOutcome {
+  if (result.kind !== "failed")
+    return {
+      object: withVersion(result.object, result.index),
+      isRemoved: result.kind === "deleted",
+    };
+  const { code, reason, message, details } = result.failure;
+  throw new StatusError(code, reason, message, details);
+}
+
+async function explainDenial<T>(
+  target: ResourceTarget,
+  access: string,
+  call: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await call();
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== "permission-denied") throw error;
+    const scope =
+      target.namespace === "" ? "at the cluster scope" : `in the namespace "${target.namespace}"`;
+    const missing = error.detail === "" ? "" : ` (missing: ${error.detail})`;
+    throw forbidden(target, `the token cannot ${access} this resource ${scope}${missing}`);
+  }
+}

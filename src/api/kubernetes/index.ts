@@ -1,0 +1,2 @@
+export type * from "./interfaces.ts";
+export { KubernetesApiServer } from "./server.ts";

@@ -1,0 +1,39 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
+import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
+import type { Backend } from "../../model/index.ts";
+import type { Pod } from "../../model/kubernetes/index.ts";
+
+export interface KubernetesApiOptions {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /**
+   * Returns the bearer token that grants full access, or `undefined` if clients must present ACL
+   * tokens.
+   */
+  readonly getAdminToken: () => string | undefined;
+  /** If absent, the streaming subresources of pods respond with 501. */
+  readonly podStreams?: PodStreams;
+}
+
+export type PodStreamName = "log" | "exec" | "attach" | "portforward";
+
+/** An authenticated and authorized request for a stream of an existing pod. */
+export interface PodStreamRequest {
+  readonly name: PodStreamName;
+  readonly pod: Pod;
+  readonly query: URLSearchParams;
+  /** The ACL token for further RPCs. */
+  readonly token: string;
+  readonly message: IncomingMessage;
+}
+
+/** Serves the streams of pods. Until it has responded, a handler may reject with `StatusError`. */
+export interface PodStreams {
+  /** Handles a plain request, and resolves when the response has ended. */
+  serve(request: PodStreamRequest, response: ServerResponse): Promise<void>;
+  /** Takes over a connection that requests a protocol upgrade. */
+  upgrade(request: PodStreamRequest, socket: Duplex, head: Buffer): Promise<void>;
+}

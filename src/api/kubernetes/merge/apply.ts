@@ -1,0 +1,153 @@
+import {
+  asFields,
+  asList,
+  type Fields,
+  getChildType,
+  getPath,
+  normalizeObject,
+  StatusError,
+  type ValueType,
+} from "../../../model/kubernetes/schema/index.ts";
+import {
+  describePath,
+  type FieldNode,
+  type FieldPath,
+  isNamedField,
+  joinPath,
+  listChangedPaths,
+  listChildren,
+  withNamedAncestors,
+} from "./field-paths.ts";
+import { indexItems, orderItems } from "./lists.ts";
+import {
+  createOwner,
+  type FieldManager,
+  flattenOwnable,
+  isSameManager,
+  type Owner,
+  readOwners,
+  withOwners,
+  withoutPaths,
+} from "./managed-fields.ts";
+
+const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
+
+/**
+ * Performs a server-side apply. It merges the configuration into the live object, and removes the
+ * fields that only this manager had set and no longer sends. Throws 409 if it would change a field
+ * of another manager, unless `force` is set. Returns a normalized object.
+ */
+export function applyConfiguration(
+  live: Fields | undefined,
+  configuration: Fields,
+  manager: FieldManager,
+  force: boolean,
+): Fields {
+  const { type } = manager;
+  const owners = readOwners(live);
+  const previous = owners.find((owner) => isSameManager(owner, manager, "Apply"));
+  const others = owners.filter((owner) => owner !== previous);
+  const applied = listAppliedPaths(flattenOwnable(configuration, manager));
+  const wanted = withNamedAncestors([...applied, ...others.flatMap(({ paths }) => [...paths])]);
+  const abandoned = [...withNamedAncestors(previous?.paths ?? [])].filter(
+    (path) => !wanted.has(path),
+  );
+  const merged = mergeValue(live, configuration, type);
+  const object = normalizeObject(prune(merged, type, "", new Set(abandoned)), type);
+
+  const before = flattenOwnable(live, manager);
+  const after = flattenOwnable(object, manager);
+  const changed = new Set(listChangedPaths(before, after));
+  const isRemoved = (path: FieldPath): boolean => before.has(path) && !after.has(path);
+  const isContested = (path: FieldPath): boolean =>
+    applied.has(path) && (changed.has(path) || isRemoved(path));
+  if (!force)
+    rejectConflicts(
+      others.filter((owner) => !isSuperseded(owner, manager, live)),
+      isContested,
+    );
+
+  const isNoop =
+    changed.size === 0 && before.size === after.size && previous?.paths.size === applied.size;
+  const own = isNoop ? { ...previous, paths: applied } : createOwner(manager, "Apply", applied);
+  const updated = owners.map((owner) =>
+    owner === previous ? own : withoutPaths(owner, (path) => isContested(path) || isRemoved(path)),
+  );
+  return withOwners(object, previous === undefined ? [...updated, own] : updated);
+}
+
+/** An applier owns values, list items and empty objects, but not the objects around them. */
+function listAppliedPaths(nodes: ReadonlyMap<FieldPath, FieldNode>): ReadonlySet<FieldPath> {
+  const owned = [...nodes].filter(
+    ([path, { isLeaf, value }]) =>
+      isLeaf || !isNamedField(path) || Object.keys(value ?? {}).length === 0,
+  );
+  return new Set(owned.map(([path]) => path));
+}
+
+function mergeValue(live: unknown, applied: unknown, type: ValueType | undefined): unknown {
+  const children = listChildren(applied, type);
+  if (children === undefined) return applied;
+  if (type?.kind !== "list") {
+    const fields = new Map(Object.entries(asFields(live)));
+    for (const { key, value } of children)
+      fields.set(key, mergeValue(fields.get(key), value, getChildType(type, key)));
+    return Object.fromEntries(fields);
+  }
+  const items = indexItems(asList(live), type, type.applyKeys ?? []);
+  const edits = indexItems(asList(applied), type, type.applyKeys ?? []);
+  const order = { requested: edits.keys(), live: [...items.keys()] };
+  for (const [key, item] of edits) items.set(key, mergeValue(items.get(key), item, type.item));
+  return orderItems(items, order, "last");
+}
+
+/**
+ * Removes abandoned values. Maps, lists and metadata lose only their abandoned entries, because
+ * controllers add entries without recording an owner.
+ */
+function prune(
+  value: unknown,
+  type: ValueType | undefined,
+  path: FieldPath,
+  abandoned: ReadonlySet<FieldPath>,
+): unknown {
+  const children = listChildren(value, type);
+  const isCollection = type?.kind !== "struct" || type.name === "ObjectMeta";
+  if (abandoned.has(path) && (children === undefined || !isCollection)) return undefined;
+  if (children === undefined) return value;
+  const entries = children
+    .map((child) => [
+      child.key,
+      prune(child.value, child.type, joinPath(path, child.step), abandoned),
+    ])
+    .filter(([, child]) => child !== undefined);
+  return type?.kind === "list" ? entries.map(([, child]) => child) : Object.fromEntries(entries);
+}
+
+/** kubectl may take over the fields of its own client-side apply without forcing. */
+function isSuperseded({ entry }: Owner, { name }: FieldManager, live: Fields | undefined): boolean {
+  const wasAppliedByClient = LAST_APPLIED in asFields(getPath(live, "metadata.annotations"));
+  return name === "kubectl" && entry.manager === "kubectl-client-side-apply" && wasAppliedByClient;
+}
+
+function rejectConflicts(
+  owners: readonly Owner[],
+  isContested: (path: FieldPath) => boolean,
+): void {
+  const causes = owners.flatMap(({ entry, paths }) =>
+    [...paths].filter(isContested).map((path) => ({
+      reason: "FieldManagerConflict",
+      message: `conflict with ${describeOwner(entry)}`,
+      field: describePath(path),
+    })),
+  );
+  if (causes.length === 0) return;
+  const count = causes.length === 1 ? "1 conflict" : `${causes.length} conflicts`;
+  const list = causes.map(({ message, field }) => `${message}: ${field}`).join("\n");
+  throw new StatusError(409, "Conflict", `Apply failed with ${count}: ${list}`, { causes });
+}
+
+function describeOwner({ manager, operation, apiVersion, subresource }: Owner["entry"]): string {
+  const through = subresource === undefined ? "" : ` with subresource "${subresource}"`;
+  return `${JSON.stringify(manager)}${through}${operation === "Update" ? ` using ${apiVersion}` : ""}`;
+}

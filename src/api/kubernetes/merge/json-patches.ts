@@ -1,0 +1,80 @@
+import { applyPatch, type Operation, Pointer } from "rfc6902";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import {
+  asFields,
+  badRequest,
+  exceedsDepth,
+  isFields,
+  StatusError,
+  tooLarge,
+} from "../../../model/kubernetes/schema/index.ts";
+import { MAX_BODY_BYTES, MAX_BODY_DEPTH } from "../limits.ts";
+
+/** Applies a JSON merge patch (RFC 7386) without modifying its arguments. */
+export function applyMergePatch(original: unknown, patch: unknown): unknown {
+  if (!isFields(patch)) return patch;
+  const result = new Map(Object.entries(asFields(original)));
+  for (const [key, value] of Object.entries(patch)) {
+    if (value === null) result.delete(key);
+    else result.set(key, applyMergePatch(result.get(key), value));
+  }
+  return Object.fromEntries(result);
+}
+
+/** Applies a JSON patch (RFC 6902) to a copy. Throws 422 if an operation fails. */
+export function applyJsonPatch(original: unknown, patch: unknown): unknown {
+  if (!Array.isArray(patch)) throw badRequest("a JSON patch must be a list of operations");
+  // The library cannot replace the root in place, so the document is one level down.
+  const root = { document: structuredClone(original) };
+  let copiedBytes = 0;
+  for (const [at, raw] of patch.entries()) {
+    const operation = parseOperation(raw, at);
+    // Repeated copies could double the document with each operation.
+    if (operation.op === "copy") copiedBytes += measureCopy(root, operation.from);
+    if (copiedBytes > MAX_BODY_BYTES) throw tooLarge(`a patch may copy ${MAX_BODY_BYTES} bytes`);
+    const failure = tryOperation(root, operation);
+    if (failure !== undefined) {
+      const { op, path } = asFields(raw);
+      throw new StatusError(
+        422,
+        "Invalid",
+        `JSON patch operation ${at} (${op} ${path}) failed: ${failure}`,
+      );
+    }
+  }
+  return root.document;
+}
+
+function parseOperation(raw: unknown, at: number): Operation {
+  const { op, path, from, value } = asFields(raw);
+  const hasOperand =
+    op === "move" || op === "copy" ? isPointer(from) : op === "remove" || value !== undefined;
+  if (!isPointer(path) || !hasOperand) throw badRequest(`JSON patch operation ${at} is malformed`);
+  return { op, path: `/document${path}`, from: `/document${from ?? ""}`, value } as Operation;
+}
+
+/** The library skips tokens that could reach a prototype, which would edit the wrong place. */
+function isPointer(text: unknown): boolean {
+  if (typeof text !== "string" || /\/(__proto__|constructor|prototype)(\/|$)/.test(text))
+    return false;
+  return text === "" || text.startsWith("/");
+}
+
+function measureCopy(root: object, from: string): number {
+  const source: unknown = Pointer.fromJSON(from).get(root);
+  if (exceedsDepth(source, MAX_BODY_DEPTH)) return Number.POSITIVE_INFINITY;
+  return JSON.stringify(source)?.length ?? 0;
+}
+
+/** Returns why the operation failed, or `undefined` if it succeeded. */
+function tryOperation(root: object, operation: Operation): string | undefined {
+  if (operation.op === "move" && operation.path.startsWith(`${operation.from}/`))
+    return "a value cannot be moved into itself";
+  try {
+    const [error] = applyPatch(root, [operation]);
+    if (error?.name === "MissingError") return "the path does not exist";
+    return error?.name === "TestError" ? "the value differs" : error?.message;
+  } catch (error) {
+    return getErrorMessage(error);
+  }
+}

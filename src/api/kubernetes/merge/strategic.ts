@@ -1,0 +1,112 @@
+import {
+  asFields,
+  asList,
+  badRequest,
+  type Fields,
+  getChildType,
+  isFields,
+  type ListType,
+  type ValueType,
+} from "../../../model/kubernetes/schema/index.ts";
+import { getItemKey, indexItems, orderItems } from "./lists.ts";
+
+const SET_ORDER = "$setElementOrder/";
+const DELETE_FROM_LIST = "$deleteFromPrimitiveList/";
+
+/**
+ * Applies a strategic merge patch without modifying its arguments. Unknown fields are merged like
+ * a JSON merge patch, so that the decoder can report them.
+ */
+export function applyStrategicPatch(original: unknown, patch: unknown, type: ValueType): unknown {
+  if (!isFields(patch)) throw badRequest("a strategic merge patch must be an object");
+  return mergeObject(original, patch, type) ?? {};
+}
+
+/** Returns `undefined` if the patch deletes the object. */
+function mergeObject(
+  original: unknown,
+  patch: Fields,
+  type: ValueType | undefined,
+): Fields | undefined {
+  const directive = readDirective(patch);
+  if (directive === "delete") return undefined;
+  const result = new Map(Object.entries(directive === "replace" ? {} : asFields(original)));
+  const retained =
+    patch["$retainKeys"] === undefined ? undefined : new Set(asList(patch["$retainKeys"]));
+  for (const key of result.keys()) if (retained?.has(key) === false) result.delete(key);
+  for (const key of new Set(Object.keys(patch).flatMap(getPatchedField))) {
+    const merged = mergeField(result.get(key), patch, key, getChildType(type, key));
+    if (merged === undefined) result.delete(key);
+    else result.set(key, merged);
+  }
+  return Object.fromEntries(result);
+}
+
+/** Returns the field that a key of a patch affects, if any. */
+function getPatchedField(key: string): readonly string[] {
+  if (key === "$patch" || key === "$retainKeys") return [];
+  const prefix = [SET_ORDER, DELETE_FROM_LIST].find((each) => key.startsWith(each)) ?? "";
+  return [key.slice(prefix.length)];
+}
+
+function mergeField(
+  original: unknown,
+  patch: Fields,
+  key: string,
+  type: ValueType | undefined,
+): unknown {
+  const value = Object.hasOwn(patch, key) ? patch[key] : undefined;
+  if (value === null) return undefined;
+  if (isFields(value)) return mergeObject(original, value, type);
+  if (type?.kind !== "list" || !Array.isArray(value ?? [])) return value ?? original;
+  const isReplaced = asList(value).some((item) => readDirective(item) === "replace");
+  if (type.patchKeys === undefined || isReplaced) {
+    const items = asList(value ?? original).filter((item) => readDirective(item) === undefined);
+    return items.map((item) => (isFields(item) ? mergeObject({}, item, type.item) : item));
+  }
+  return mergeList(asList(original), type, {
+    items: asList(value),
+    order: patch[SET_ORDER + key],
+    removed: asList(patch[DELETE_FROM_LIST + key]),
+  });
+}
+
+interface ListPatch {
+  readonly items: readonly unknown[];
+  readonly order: unknown;
+  readonly removed: readonly unknown[];
+}
+
+function mergeList(
+  original: readonly unknown[],
+  type: ListType,
+  patch: ListPatch,
+): readonly unknown[] {
+  const { patchKeys: keys = [] } = type;
+  const missing = keys.find((key) => patch.items.some((item) => asFields(item)[key] === undefined));
+  if (missing !== undefined)
+    throw badRequest(`a list item does not contain the merge key ${missing}`);
+  const deletions = patch.items.filter((item) => readDirective(item) === "delete");
+  const removed = new Set(
+    [...patch.removed, ...deletions].map((item) => getItemKey(item, type, keys)),
+  );
+  const remaining = original.filter((item) => !removed.has(getItemKey(item, type, keys)));
+  const merged = indexItems(remaining, type, keys);
+  const live = [...merged.keys()];
+  const edits = indexItems(
+    patch.items.filter((item) => readDirective(item) !== "delete"),
+    type,
+    keys,
+  );
+  for (const [key, item] of edits)
+    merged.set(key, isFields(item) ? mergeObject(merged.get(key), item, type.item) : item);
+  const requested = patch.order === undefined ? edits : indexItems(asList(patch.order), type, keys);
+  return orderItems(merged, { requested: requested.keys(), live }, "first");
+}
+
+function readDirective(value: unknown): "delete" | "replace" | undefined {
+  const directive = asFields(value)["$patch"];
+  if (directive === "delete" || directive === "replace") return directive;
+  if (directive === undefined || directive === "merge") return undefined;
+  throw badRequest(`unknown patch type: ${JSON.stringify(directive)}`);
+}

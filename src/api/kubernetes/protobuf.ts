@@ -1,0 +1,131 @@
+import { PbfReader } from "pbf";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { formatTime } from "../../model/kubernetes/index.ts";
+import {
+  badRequest,
+  type Fields,
+  type StructType,
+  type ValueType,
+} from "../../model/kubernetes/schema/index.ts";
+import { MAX_LIST_ITEMS } from "./limits.ts";
+
+const MAGIC = Buffer.from("k8s\0");
+const VARINT = 0;
+const LENGTH_DELIMITED = 2;
+
+type WireValue = number | Buffer;
+/** The occurrences of each field of a message, by field number. */
+type Message = ReadonlyMap<number, readonly WireValue[]>;
+
+/**
+ * Converts a body in Kubernetes' protobuf envelope to its JSON form. Unset fields arrive as zero
+ * values, which `decodeObject` drops. Throws `StatusError` with code 400.
+ */
+export function decodeProtobuf(body: Buffer, type: StructType): Fields {
+  try {
+    if (!body.subarray(0, MAGIC.length).equals(MAGIC)) throw new Error("the prefix is missing");
+    const envelope = parseMessage(body.subarray(MAGIC.length));
+    const typeMeta = parseMessage(getLast(envelope, 1));
+    return {
+      apiVersion: toText(getLast(typeMeta, 1)),
+      kind: toText(getLast(typeMeta, 2)),
+      ...decodeStruct(parseMessage(getLast(envelope, 2)), type),
+    };
+  } catch (error) {
+    throw badRequest(`the body is not valid protobuf: ${getErrorMessage(error)}`);
+  }
+}
+
+function parseMessage(value: WireValue | undefined): Message {
+  const bytes = toBytes(value);
+  const reader = new PbfReader(bytes);
+  const message = new Map<number, WireValue[]>();
+  while (reader.pos < bytes.length) {
+    const tag = reader.readVarint();
+    const values = message.get(tag >>> 3) ?? [];
+    message.set(tag >>> 3, values);
+    values.push(readWireValue(reader, bytes, tag & 7));
+    if (reader.pos > bytes.length) throw new Error("a field is truncated");
+    if (Math.max(values.length, message.size) > MAX_LIST_ITEMS)
+      throw new Error(`a list has more than ${MAX_LIST_ITEMS} items`);
+  }
+  return message;
+}
+
+function readWireValue(reader: PbfReader, bytes: Buffer, wireType: number): WireValue {
+  if (wireType === VARINT) return reader.readVarint(true);
+  if (wireType !== LENGTH_DELIMITED) throw new Error(`unexpected wire type ${wireType}`);
+  const length = reader.readVarint();
+  reader.pos += length;
+  return bytes.subarray(reader.pos - length, reader.pos);
+}
+
+function decodeStruct(message: Message, type: StructType): Fields {
+  const result: Record<string, unknown> = {};
+  for (const [name, field] of type.fields) {
+    const parent = field.protobuf
+      .slice(0, -1)
+      .reduce((outer, number) => parseMessage(getLast(outer, number)), message);
+    const values = parent.get(field.protobuf.at(-1) ?? -1);
+    const value = values && decodeField(values, field.type);
+    if (value !== undefined) result[name] = value;
+  }
+  return result;
+}
+
+function decodeField(values: readonly WireValue[], type: ValueType): unknown {
+  if (type.kind === "list") return values.map((value) => decodeValue(value, type.item));
+  if (type.kind !== "map") return decodeValue(values.at(-1), type);
+  const entries = values.map(parseMessage);
+  return Object.fromEntries(
+    entries.map((entry) => [toText(getLast(entry, 1)), decodeValue(getLast(entry, 2), type.item)]),
+  );
+}
+
+function decodeValue(value: WireValue | undefined, type: ValueType): unknown {
+  switch (type.kind) {
+    case "string":
+      return toText(value);
+    case "bytes":
+      return toBytes(value).toString("base64");
+    case "int32":
+    case "int64":
+      return toNumber(value);
+    case "boolean":
+      return toNumber(value) !== 0;
+    case "struct":
+      return decodeStruct(parseMessage(value), type);
+    default:
+      return decodeWrapper(parseMessage(value), type);
+  }
+}
+
+/** Decodes the types that are a message in protobuf, but a single value in JSON. */
+function decodeWrapper(message: Message, { kind }: ValueType): unknown {
+  const first = getLast(message, 1);
+  if (kind === "intOrString")
+    return toNumber(first) === 0 ? toNumber(getLast(message, 2)) : toText(getLast(message, 3));
+  if (first === undefined) return undefined;
+  if (kind === "quantity") return toText(first);
+  if (kind === "opaque") return JSON.parse(toText(first));
+  const nanos = String(toNumber(getLast(message, 2))).padStart(9, "0");
+  return formatTime(toNumber(first) * 1000).replace("Z", `.${nanos}Z`);
+}
+
+function getLast(message: Message, field: number): WireValue | undefined {
+  return message.get(field)?.at(-1);
+}
+
+function toBytes(value: WireValue = Buffer.alloc(0)): Buffer {
+  if (typeof value === "number") throw new Error("a field has a number instead of bytes");
+  return value;
+}
+
+function toText(value: WireValue | undefined): string {
+  return toBytes(value).toString("utf8");
+}
+
+function toNumber(value: WireValue = 0): number {
+  if (typeof value !== "number") throw new Error("a field has bytes instead of a number");
+  return value;
+}

@@ -1,0 +1,54 @@
+import { getApiVersion, KIND_NAMES, type Kind } from "../../model/kubernetes/index.ts";
+import { getKindType } from "../../model/kubernetes/schema/index.ts";
+import type { PodStreamName } from "./interfaces.ts";
+import { AUTOSCALER_V1_VIEW, createIdentityView, type View } from "./views.ts";
+
+/** A kind in one API version. */
+export interface ServedResource {
+  readonly kind: Kind;
+  readonly view: View;
+  readonly subresources: readonly Subresource[];
+}
+
+export type Subresource = "status" | "scale" | "eviction" | PodStreamName;
+
+export const POD_STREAMS: readonly PodStreamName[] = ["log", "exec", "attach", "portforward"];
+const SCALABLE_KINDS: readonly Kind[] = [
+  "Deployment",
+  "ReplicaSet",
+  "ReplicationController",
+  "StatefulSet",
+];
+
+export const SERVED_RESOURCES: readonly ServedResource[] = [
+  ...KIND_NAMES.map((kind) => ({
+    kind,
+    view: createIdentityView(getApiVersion(kind), kind),
+    subresources: listSubresources(kind),
+  })),
+  { kind: "HorizontalPodAutoscaler", view: AUTOSCALER_V1_VIEW, subresources: [] },
+];
+
+/** The group versions that have stored kinds, with each group's preferred version first. */
+export const API_VERSIONS: readonly string[] = [
+  ...new Set(SERVED_RESOURCES.map(({ view }) => view.apiVersion)),
+];
+
+/** Returns the URL path of a group version, such as `/api/v1` or `/apis/apps/v1`. */
+export function getApiPath(apiVersion: string): string {
+  return `/${apiVersion === "v1" ? "api" : "apis"}/${apiVersion}`;
+}
+
+export function splitApiVersion(apiVersion: string): { group: string; version: string } {
+  const slash = apiVersion.indexOf("/");
+  return { group: apiVersion.slice(0, Math.max(0, slash)), version: apiVersion.slice(slash + 1) };
+}
+
+function listSubresources(kind: Kind): readonly Subresource[] {
+  const hasStatus = getKindType(getApiVersion(kind), kind).fields.has("status");
+  return [
+    ...(hasStatus ? (["status"] as const) : []),
+    ...(SCALABLE_KINDS.includes(kind) ? (["scale"] as const) : []),
+    ...(kind === "Pod" ? (["eviction", ...POD_STREAMS] as const) : []),
+  ];
+}

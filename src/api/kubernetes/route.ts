@@ -1,0 +1,53 @@
+import type { ResourceTarget } from "../../model/index.ts";
+import { KINDS } from "../../model/kubernetes/index.ts";
+import { StatusError } from "../../model/kubernetes/schema/index.ts";
+import { SERVED_RESOURCES, type Subresource } from "./resources.ts";
+import { SCALE_VIEW, type View } from "./views.ts";
+
+/** The collection, object or subresource that a URL path names. */
+export interface ResourceRoute {
+  readonly target: ResourceTarget;
+  readonly subresource: Subresource | undefined;
+  readonly view: View;
+}
+
+const RESOURCE_PATH = /^\/(?:api\/(v1)|apis\/([^/]+\/[^/]+))((?:\/[^/]+){1,5})\/?$/;
+
+/** Parses a path such as `/apis/apps/v1/namespaces/shop/deployments/web/scale`, or throws 404. */
+export function parseRoute(path: string): ResourceRoute {
+  const [, core, grouped, rest = ""] = RESOURCE_PATH.exec(path) ?? [];
+  const segments = rest.split("/").slice(1).map(decodeSegment);
+  const isNamespaced =
+    segments[0] === "namespaces" && segments.length > 2 && segments[2] !== "status";
+  const namespace = isNamespaced ? (segments[1] ?? "") : "";
+  const [plural, name = "", child, excess] = segments.slice(isNamespaced ? 2 : 0);
+  const resource = SERVED_RESOURCES.find(
+    ({ kind, view }) => view.apiVersion === (core ?? grouped) && KINDS[kind].plural === plural,
+  );
+  const subresource = resource?.subresources.find((each) => each === child);
+  if (resource === undefined || subresource !== child || excess !== undefined) throw unknownPath();
+  const hasValidScope = KINDS[resource.kind].namespaced
+    ? isNamespaced || name === ""
+    : !isNamespaced;
+  if (!hasValidScope) throw unknownPath();
+  const view = subresource === "scale" ? SCALE_VIEW : resource.view;
+  return { target: { kind: resource.kind, namespace, name }, subresource, view };
+}
+
+export function methodNotAllowed(): StatusError {
+  const message = "the server does not allow this method on the requested resource";
+  return new StatusError(405, "MethodNotAllowed", message);
+}
+
+function unknownPath(): StatusError {
+  return new StatusError(404, "NotFound", "the server could not find the requested resource");
+}
+
+function decodeSegment(segment: string): string {
+  try {
+    if (!/%2f/i.test(segment)) return decodeURIComponent(segment);
+  } catch (error) {
+    if (!(error instanceof URIError)) throw error;
+  }
+  throw unknownPath();
+}

@@ -1,0 +1,128 @@
+import type { ResourceTarget } from "../../model/index.ts";
+import {
+  type AnyObject,
+  getOwn,
+  KINDS,
+  type Kind,
+  matchesSelector,
+  type SelectorRequirement,
+} from "../../model/kubernetes/index.ts";
+import { badRequest, getPath } from "../../model/kubernetes/schema/index.ts";
+
+/** The objects that a list or watch request selects. */
+export interface Selection {
+  /** The request's target, narrowed by the field selector so that the server can use its index. */
+  readonly target: ResourceTarget;
+  matches(object: AnyObject): boolean;
+}
+
+interface FieldRequirement {
+  readonly field: string;
+  readonly isEqual: boolean;
+  readonly value: string;
+}
+
+const SELECTABLE_FIELDS: Partial<Record<Kind, readonly string[]>> = {
+  Event: [
+    ..."apiVersion fieldPath kind name namespace resourceVersion uid"
+      .split(" ")
+      .map((name) => `involvedObject.${name}`),
+    "reason",
+    "reportingComponent",
+    "source",
+    "type",
+  ],
+  Job: ["status.successful"],
+  Namespace: ["status.phase"],
+  Node: ["spec.unschedulable"],
+  Pod: [
+    "spec.hostNetwork",
+    "spec.nodeName",
+    "spec.restartPolicy",
+    "spec.schedulerName",
+    "spec.serviceAccountName",
+    "status.nominatedNodeName",
+    "status.phase",
+    "status.podIP",
+  ],
+  ReplicaSet: ["status.replicas"],
+  ReplicationController: ["status.replicas"],
+  Secret: ["type"],
+  Service: ["spec.clusterIP", "spec.type"],
+};
+const FIELD_PATHS = { source: "source.component", "status.successful": "status.succeeded" };
+/** How an absent field compares, unless it is a string. */
+const ZERO_VALUES = {
+  "spec.hostNetwork": "false",
+  "spec.unschedulable": "false",
+  "status.replicas": "0",
+  "status.successful": "0",
+};
+
+const EXISTENCE = /^(!?) ?([\w./-]+)$/;
+const COMPARISON = /^([\w./-]+) ?(==?|!=|<|>) ?([\w.-]*)$/;
+const MEMBERSHIP = /^([\w./-]+) (in|notin) ?\(([\w., -]*)\)$/;
+const OPERATORS: Readonly<Record<string, SelectorRequirement["operator"]>> = {
+  "=": "In",
+  "==": "In",
+  in: "In",
+  "!=": "NotIn",
+  notin: "NotIn",
+  "<": "Lt",
+  ">": "Gt",
+};
+
+/** Parses `labelSelector` and `fieldSelector`. Throws `StatusError` with code 400. */
+export function parseSelection(target: ResourceTarget, query: URLSearchParams): Selection {
+  const matchExpressions = parseLabelSelector(query.get("labelSelector") ?? "");
+  const fields = parseFieldSelector(target.kind, query.get("fieldSelector") ?? "");
+  const findExact = (name: string): string =>
+    fields.find(({ field, isEqual }) => isEqual && field === `metadata.${name}`)?.value ?? "";
+  const namespace = KINDS[target.kind].namespaced ? target.namespace || findExact("namespace") : "";
+  return {
+    target: { kind: target.kind, namespace, name: target.name || findExact("name") },
+    matches: (object) =>
+      matchesSelector({ matchExpressions }, object.metadata.labels) &&
+      fields.every(({ field, isEqual, value }) => (readField(object, field) === value) === isEqual),
+  };
+}
+
+export function parseLabelSelector(text: string): readonly SelectorRequirement[] {
+  if (text.trim() === "") return [];
+  // A comma inside parentheses separates values, not requirements.
+  const terms = text.match(/(?:^|,)(?:[^,(]|\([^)]*\)?)*/g) ?? [];
+  return terms.map((term, at) =>
+    parseRequirement(
+      term
+        .slice(at === 0 ? 0 : 1)
+        .trim()
+        .replace(/\s+/g, " "),
+    ),
+  );
+}
+
+function parseRequirement(term: string): SelectorRequirement {
+  const [, negation, existing] = EXISTENCE.exec(term) ?? [];
+  if (existing !== undefined)
+    return { key: existing, operator: negation ? "DoesNotExist" : "Exists" };
+  const [, key = "", symbol = "", list = ""] = COMPARISON.exec(term) ?? MEMBERSHIP.exec(term) ?? [];
+  const operator = getOwn(OPERATORS, symbol);
+  if (operator === undefined)
+    throw badRequest(`unable to parse requirement: ${JSON.stringify(term)}`);
+  return { key, operator, values: list.split(",").map((value) => value.trim()) };
+}
+
+function parseFieldSelector(kind: Kind, text: string): readonly FieldRequirement[] {
+  const selectable = ["metadata.name", "metadata.namespace", ...(SELECTABLE_FIELDS[kind] ?? [])];
+  return (text.match(/(?:\\.|[^,])+/gs) ?? []).map((term) => {
+    const [, field, operator, value = ""] = /^([^=!]*)(==?|!=)(.*)$/s.exec(term) ?? [];
+    if (field === undefined) throw badRequest(`invalid field selector: ${JSON.stringify(term)}`);
+    if (!selectable.includes(field)) throw badRequest(`field label not supported: ${field}`);
+    return { field, isEqual: operator !== "!=", value: value.replace(/\\(.)/gs, "$1") };
+  });
+}
+
+function readField(object: AnyObject, field: string): string {
+  const value = getPath(object, getOwn(FIELD_PATHS, field) ?? field);
+  return String(value ?? getOwn(ZERO_VALUES, field) ?? "");
+}

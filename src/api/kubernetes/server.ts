@@ -1,0 +1,83 @@
+import { once } from "node:events";
+import { type IncomingMessage, STATUS_CODES } from "node:http";
+import { createServer, type Server } from "node:https";
+import type { AddressInfo } from "node:net";
+import type { Duplex } from "node:stream";
+import { createApp } from "./app.ts";
+import { authenticate } from "./authenticate.ts";
+import type { KubernetesApiOptions } from "./interfaces.ts";
+import { HANDSHAKE_TIMEOUT_MS, MAX_CONNECTIONS, REQUEST_TIMEOUT_MS } from "./limits.ts";
+import { authorizePodStream, getPodStreams } from "./pod-streams.ts";
+import { parseRoute } from "./route.ts";
+import { toStatus } from "./status.ts";
+
+/** The HTTPS listener of the Kubernetes API. */
+export class KubernetesApiServer implements AsyncDisposable {
+  readonly #options: KubernetesApiOptions;
+  readonly #server: Server;
+  readonly #sockets = new Set<Duplex>();
+
+  constructor(options: KubernetesApiOptions) {
+    this.#options = options;
+    // An empty list of CAs keeps Node from loading the public ones.
+    const settings = {
+      ca: [],
+      handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
+      requestTimeout: REQUEST_TIMEOUT_MS,
+    };
+    this.#server = createServer(settings, createApp(options).callback());
+    this.#server.maxConnections = MAX_CONNECTIONS;
+    this.#server.on(
+      "upgrade",
+      (message, socket, head) => void this.#upgrade(message, socket, head),
+    );
+    this.#server.on("connection", (socket: Duplex) => {
+      this.#sockets.add(socket);
+      socket.once("close", () => this.#sockets.delete(socket));
+    });
+  }
+
+  /** Sets the PEM-encoded certificate chain and key for new connections. */
+  setCertificate(certificate: string, key: string): void {
+    this.#server.setSecureContext({ cert: certificate, key, ca: [] });
+  }
+
+  /** Resolves with the bound port. After a failure, it can be called again. */
+  async listen(host: string, port: number): Promise<number> {
+    await once(this.#server.listen(port, host), "listening");
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  /** Ends all connections, including watches and streams. */
+  disconnectClients(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return new Promise((resolve) => {
+      this.#server.close(() => resolve());
+      this.disconnectClients();
+    });
+  }
+
+  async #upgrade(message: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
+    socket.on("error", () => socket.destroy());
+    try {
+      const client = await authenticate(this.#options, message);
+      const [path = "", search] = (message.url ?? "").split(/\?(.*)/s);
+      const query = new URLSearchParams(search);
+      const stream = await authorizePodStream(client, parseRoute(path), { message, query });
+      await getPodStreams(this.#options).upgrade(stream, socket, head);
+    } catch (error) {
+      const status = toStatus(error, this.#options.logger);
+      const body = JSON.stringify(status);
+      const lines = [
+        `HTTP/1.1 ${status.code} ${STATUS_CODES[status.code]}`,
+        "Content-Type: application/json",
+        `Content-Length: ${Buffer.byteLength(body)}`,
+        "Connection: close",
+      ];
+      socket.end(`${lines.join("\r\n")}\r\n\r\n${body}`, () => socket.destroy());
+    }
+  }
+}

@@ -1,0 +1,94 @@
+import {
+  formatSelector,
+  type LabelSelector,
+  type PodTemplateSpec,
+  parseTime,
+} from "../../../model/kubernetes/index.ts";
+import { getPath } from "../../../model/kubernetes/schema/index.ts";
+
+export interface Column<T> {
+  readonly name: string;
+  /** Shown only with `-o wide`. */
+  readonly isWide?: boolean;
+  /** `now` is Unix time in milliseconds. */
+  readonly cell: (object: T, now: number) => string | number | boolean;
+}
+
+export const NONE = "<none>";
+
+export function column<T>(name: string, cell: Column<T>["cell"]): Column<T> {
+  return { name, cell };
+}
+
+export function wide<T>(name: string, cell: Column<T>["cell"]): Column<T> {
+  return { name, cell, isWide: true };
+}
+
+/** Returns a cell that shows the scalar at a dotted path. */
+export function field(
+  path: string,
+  fallback: string | number | boolean = "",
+): Column<unknown>["cell"] {
+  return (object) => {
+    const value = getPath(object, path) ?? fallback;
+    return typeof value === "number" || typeof value === "boolean" ? value : String(value);
+  };
+}
+
+export const NAME = column("Name", field("metadata.name"));
+export const AGE = column<unknown>("Age", (object, now) =>
+  formatAge(getPath(object, "metadata.creationTimestamp"), now),
+);
+
+/** Returns the wide columns that describe a workload's pods. */
+export function templateColumns<T>(
+  getSpec: (object: T) => {
+    readonly template: PodTemplateSpec;
+    readonly selector?: LabelSelector | undefined;
+  },
+): readonly Column<T>[] {
+  const list = (object: T, key: "name" | "image"): string =>
+    getSpec(object)
+      .template.spec.containers.map((container) => container[key])
+      .join(",");
+  return [
+    wide("Containers", (object) => list(object, "name")),
+    wide("Images", (object) => list(object, "image")),
+    wide("Selector", (object) => describeSelector(getSpec(object).selector)),
+  ];
+}
+
+export function describeSelector(selector: LabelSelector | undefined): string {
+  return formatSelector(selector ?? {}) || NONE;
+}
+
+/** Joins the first items of a list, and counts the others. */
+export function abbreviate(items: readonly (string | number)[], fallback: string): string {
+  const shown = items.slice(0, 3).join(",") || fallback;
+  return items.length > 3 ? `${shown} + ${items.length - 3} more...` : shown;
+}
+
+export function formatAge(time: unknown, now: number): string {
+  return typeof time === "string" ? formatDuration(now - parseTime(time)) : "<unknown>";
+}
+
+const UNIT_SECONDS = { s: 1, m: 60, h: 3600, d: 86_400, y: 365 * 86_400 };
+type Unit = keyof typeof UNIT_SECONDS;
+/** The units in which kubectl shows a duration below each limit in seconds. */
+const DURATION_FORMATS: readonly (readonly [limit: number, major: Unit, minor?: Unit])[] = [
+  [2 * UNIT_SECONDS.m, "s"],
+  [10 * UNIT_SECONDS.m, "m", "s"],
+  [3 * UNIT_SECONDS.h, "m"],
+  [8 * UNIT_SECONDS.h, "h", "m"],
+  [2 * UNIT_SECONDS.d, "h"],
+  [8 * UNIT_SECONDS.d, "d", "h"],
+  [2 * UNIT_SECONDS.y, "d"],
+  [8 * UNIT_SECONDS.y, "y", "d"],
+];
+
+export function formatDuration(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  const [, major = "y", minor] = DURATION_FORMATS.find(([limit]) => seconds < limit) ?? [];
+  const rest = minor && Math.floor((seconds % UNIT_SECONDS[major]) / UNIT_SECONDS[minor]);
+  return `${Math.floor(seconds / UNIT_SECONDS[major])}${major}${rest ? `${rest}${minor}` : ""}`;
+}

@@ -1,0 +1,30 @@
+import type { AnyObject, Kind } from "../../../model/kubernetes/index.ts";
+import { CLUSTER_COLUMNS } from "./cluster.ts";
+import { type Column, column, field, NAME } from "./columns.ts";
+import { NETWORKING_COLUMNS } from "./networking.ts";
+import { WORKLOAD_COLUMNS } from "./workloads.ts";
+
+const COLUMNS = { ...WORKLOAD_COLUMNS, ...NETWORKING_COLUMNS, ...CLUSTER_COLUMNS };
+const DEFAULT_COLUMNS = [NAME, column("Created At", field("metadata.creationTimestamp"))];
+
+/** Returns the columns and rows that `kubectl get` prints. `embed` returns each row's object. */
+export function buildTable<T extends AnyObject>(
+  kind: Kind,
+  objects: readonly T[],
+  { now, embed }: { readonly now: number; readonly embed: (object: T) => object | null },
+): object {
+  const columns = (COLUMNS[kind] ?? DEFAULT_COLUMNS) as readonly Column<AnyObject>[];
+  return {
+    columnDefinitions: columns.map(({ name, isWide }) => ({
+      name,
+      type: "string",
+      format: name === "Name" ? "name" : "",
+      description: "",
+      priority: isWide ? 1 : 0,
+    })),
+    rows: objects.map((object) => ({
+      cells: columns.map(({ cell }) => cell(object, now)),
+      object: embed(object),
+    })),
+  };
+}

@@ -1,0 +1,64 @@
+import { type AnyObject, findPodSpec, type Kind } from "../../model/kubernetes/index.ts";
+import { asList, getPath } from "../../model/kubernetes/schema/index.ts";
+
+const USE_ACLS = "access is controlled by ACL tokens";
+/** Kinds that Kvorum stores but does not act on, with the consequence. */
+const INERT_KINDS: Partial<Record<Kind, string>> = {
+  ClusterRole: USE_ACLS,
+  ClusterRoleBinding: USE_ACLS,
+  Endpoints: "services route only to the pods that they select",
+  EndpointSlice: "services route only to the pods that they select",
+  HorizontalPodAutoscaler: "the number of replicas does not change",
+  LimitRange: "limits are neither set nor checked",
+  NetworkPolicy: "traffic between pods is not restricted",
+  PriorityClass: "pods are not preempted",
+  ResourceQuota: "the quota is not enforced",
+  Role: USE_ACLS,
+  RoleBinding: USE_ACLS,
+};
+
+/** Fields that Kvorum stores but does not act on. `[]` stands for every item of a list. */
+const INERT_FIELDS: Partial<Record<Kind, readonly string[]>> = {
+  Job: ["backoffLimitPerIndex", "managedBy", "podFailurePolicy", "successPolicy"],
+  Node: ["taints"],
+  PersistentVolumeClaim: ["dataSource", "dataSourceRef", "selector"],
+  Service: ["externalIPs", "loadBalancerIP", "loadBalancerSourceRanges", "trafficDistribution"],
+};
+const INERT_POD_FIELDS = [
+  "hostnameOverride",
+  "overhead",
+  "priorityClassName",
+  "readinessGates",
+  "resourceClaims",
+  "resources",
+  "schedulingGates",
+  "setHostnameAsFQDN",
+  "affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution",
+  ...["clusterTrustBundle", "podCertificate", "serviceAccountToken"].map(
+    (source) => `volumes[].projected.sources[].${source}`,
+  ),
+  ...["lifecycle.stopSignal", "resizePolicy", "restartPolicyRules", "volumeDevices"].flatMap(
+    (field) => [`containers[].${field}`, `initContainers[].${field}`],
+  ),
+];
+
+/** Returns a warning for each part of an object that is stored without effect. */
+export function listWarnings(object: AnyObject): readonly string[] {
+  const consequence = INERT_KINDS[object.kind];
+  if (consequence !== undefined)
+    return [`Kvorum stores this ${object.kind}, but it has no effect: ${consequence}`];
+  const podPath = findPodSpec(object)?.path;
+  const paths = [
+    ...(INERT_FIELDS[object.kind] ?? []).map((field) => `spec.${field}`),
+    ...(podPath === undefined ? [] : INERT_POD_FIELDS.map((field) => `${podPath}.${field}`)),
+  ];
+  return paths
+    .filter((path) => isSet(object, path.split("[].")))
+    .map((path) => `${path}: Kvorum stores this field, but it has no effect`);
+}
+
+function isSet(value: unknown, [path = "", ...rest]: readonly string[]): boolean {
+  const child = getPath(value, path);
+  if (rest.length > 0) return asList(child).some((item) => isSet(item, rest));
+  return child !== undefined && child !== false;
+}

@@ -1,0 +1,133 @@
+import { once } from "node:events";
+import { type Logger, pause } from "../../lib/platform/index.ts";
+import type { ResourceChange } from "../../model/index.ts";
+import { StatusError } from "../../model/kubernetes/schema/index.ts";
+import { type VersionedObject, withVersion } from "./client.ts";
+import { MAX_WATCH_MS, MAX_WATCHES, WATCH_RETRY_MS } from "./limits.ts";
+import { expired, presentObject } from "./read.ts";
+import { type ApiRequest, readCount, readFlag } from "./request.ts";
+import { parseSelection, type Selection } from "./selection.ts";
+import { isTransient, toStatus } from "./status.ts";
+
+interface WatchEvent {
+  readonly type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK" | "ERROR";
+  readonly object: object;
+}
+
+/** The objects that a watch reports first, and the index after which it reports changes. */
+interface WatchStart {
+  readonly objects: readonly VersionedObject[];
+  readonly index: number;
+}
+
+/** Serves watches as streams of JSON lines. A slow client delays only its own watch. */
+export class WatchServer {
+  readonly #logger: Logger;
+  #active = 0;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  async serve(request: ApiRequest): Promise<void> {
+    if (this.#active >= MAX_WATCHES)
+      throw new StatusError(
+        429,
+        "TooManyRequests",
+        `the limit of ${MAX_WATCHES} watches is reached`,
+      );
+    this.#active += 1;
+    try {
+      await this.#stream(request);
+    } finally {
+      this.#active -= 1;
+    }
+  }
+
+  async #stream(request: ApiRequest): Promise<void> {
+    const { http, query, clock } = request;
+    const { res } = http;
+    const end = new AbortController();
+    const { signal } = end;
+    res.once("close", () => end.abort());
+    const timeoutMs = (readCount(query, "timeoutSeconds") ?? 0) * 1000 || MAX_WATCH_MS;
+    using _timer = clock.after(Math.min(timeoutMs, MAX_WATCH_MS), () => end.abort());
+    const selection = parseSelection(request.target, query);
+    const start = await findStart(request, selection);
+    http.respond = false;
+    res.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
+    try {
+      for await (const events of generateEvents(request, selection, start, signal)) {
+        // Changes of one commit share a version, so a watch must not end between them.
+        for (const event of events) res.write(`${JSON.stringify(event)}\n`);
+        if (res.writableNeedDrain) await once(res, "drain", { signal });
+      }
+    } catch (error) {
+      if (!signal.aborted)
+        res.write(`${JSON.stringify({ type: "ERROR", object: toStatus(error, this.#logger) })}\n`);
+    }
+    if (res.writableNeedDrain) res.destroy();
+    else res.end();
+  }
+}
+
+async function findStart({ client, query }: ApiRequest, selection: Selection): Promise<WatchStart> {
+  const version = readCount(query, "resourceVersion") ?? 0;
+  const wantsObjects = query.has("sendInitialEvents")
+    ? readFlag(query, "sendInitialEvents")
+    : version === 0;
+  // The list also rejects an unauthorized watch while the status can still be set.
+  const { objects, index } = await client.list(selection.target);
+  if (wantsObjects) return { objects: objects.filter(selection.matches), index };
+  // A version from the future belongs to an earlier cluster at this address.
+  if (version > index) throw expired(version);
+  return { objects: [], index: version || index };
+}
+
+async function* generateEvents(
+  request: ApiRequest,
+  selection: Selection,
+  start: WatchStart,
+  signal: AbortSignal,
+): AsyncGenerator<readonly WatchEvent[]> {
+  const { client, query, clock } = request;
+  let { index } = start;
+  for (const object of start.objects)
+    yield [{ type: "ADDED", object: presentObject(request, object) }];
+  if (readFlag(query, "sendInitialEvents"))
+    yield [buildBookmark(request, index, { "k8s.io/initial-events-end": "true" })];
+  while (!signal.aborted) {
+    try {
+      const { changes, index: next } = await client.waitForChanges(selection.target, index, signal);
+      if (changes === undefined) throw expired(index);
+      if (changes.length === 0 && next > index && readFlag(query, "allowWatchBookmarks"))
+        yield [buildBookmark(request, next)];
+      index = next;
+      yield changes.flatMap((change) => toEvent(request, selection, change) ?? []);
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      await pause(clock, WATCH_RETRY_MS, signal);
+    }
+  }
+}
+
+/** An object that starts or stops matching the selectors appears as added or deleted. */
+function toEvent(
+  request: ApiRequest,
+  { matches }: Selection,
+  { before, after, index }: ResourceChange,
+): WatchEvent | undefined {
+  const [previous, current] = [before, after].map((row) =>
+    row !== undefined && matches(row.object) ? row.object : undefined,
+  );
+  const latest = current ?? previous;
+  if (latest === undefined) return undefined;
+  const object = presentObject(request, withVersion(latest, index));
+  if (current === undefined) return { type: "DELETED", object };
+  return { type: previous === undefined ? "ADDED" : "MODIFIED", object };
+}
+
+function buildBookmark({ view }: ApiRequest, index: number, annotations?: object): WatchEvent {
+  const metadata = { resourceVersion: String(index), annotations };
+  return { type: "BOOKMARK", object: { kind: view.kind, apiVersion: view.apiVersion, metadata } };
+}

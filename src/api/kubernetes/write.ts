@@ -1,0 +1,215 @@
+import type { ResourceTarget } from "../../model/index.ts";
+import { formatTime, getApiVersion, KINDS } from "../../model/kubernetes/index.ts";
+import {
+  asFields,
+  badRequest,
+  conflict,
+  decodeObject,
+  type Fields,
+  getKindType,
+  getPath,
+  normalizeObject,
+  notFound,
+  StatusError,
+  type StructType,
+} from "../../model/kubernetes/schema/index.ts";
+import { checkLimits, getMediaType, readObjectBody, readPatchBody } from "./body.ts";
+import type { VersionedObject } from "./client.ts";
+import { MAX_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
+import { applyConfiguration } from "./merge/apply.ts";
+import { applyJsonPatch, applyMergePatch } from "./merge/json-patches.ts";
+import { type FieldManager, trackUpdate } from "./merge/managed-fields.ts";
+import { applyStrategicPatch } from "./merge/strategic.ts";
+import { type ApiRequest, isDryRun, parseChoice, readFlag } from "./request.ts";
+import { methodNotAllowed } from "./route.ts";
+import { listWarnings } from "./warnings.ts";
+
+export const APPLY_PATCH = "application/apply-patch+yaml";
+const PATCHERS = {
+  "application/json-patch+json": applyJsonPatch,
+  "application/merge-patch+json": applyMergePatch,
+  "application/strategic-merge-patch+json": applyStrategicPatch,
+};
+export const PATCH_TYPES = [
+  ...(Object.keys(PATCHERS) as (keyof typeof PATCHERS)[]),
+  APPLY_PATCH,
+] as const;
+
+/** Has no vowels, so that a generated suffix does not spell a word. */
+const SUFFIX_ALPHABET = "bcdfghjklmnpqrstvwxz2456789";
+const SUFFIX_LENGTH = 5;
+const MAX_GENERATED_NAME_LENGTH = 63;
+
+export async function createObject(request: ApiRequest): Promise<object> {
+  const { http, view, target } = request;
+  if (KINDS[target.kind].namespaced && target.namespace === "") throw methodNotAllowed();
+  const input = decodeInput(request, await readObjectBody(http, getViewType(request)));
+  if (getPath(input, "metadata.resourceVersion") !== undefined)
+    throw badRequest("resourceVersion should not be set on objects to be created");
+  const name = String(getPath(input, "metadata.name") ?? generateName(request, input));
+  const named = { ...input, metadata: { ...asFields(input["metadata"]), name } };
+  const object = trackUpdate(
+    undefined,
+    normalize(target, view.store(named, undefined)),
+    getManager(request),
+  );
+  return store({ ...request, target: { ...target, name } }, object, undefined);
+}
+
+export async function replaceObject(request: ApiRequest): Promise<object> {
+  const input = decodeInput(request, await readObjectBody(request.http, getViewType(request)));
+  return updateObject(request, (live) => convertUpdate(request, input, live));
+}
+
+export async function patchObject(request: ApiRequest): Promise<object> {
+  const { http, view, target, query } = request;
+  const mediaType = getMediaType(http, PATCH_TYPES);
+  const patch = await readPatchBody(http, mediaType);
+  if (mediaType === APPLY_PATCH) return applyObject(request, patch);
+  if (query.has("force")) throw badRequest("force may not be specified for non-apply patch");
+  return updateObject(request, (live) => {
+    if (live === undefined) throw notFound(target);
+    const patched = PATCHERS[mediaType](view.present(live), patch, getViewType(request));
+    return convertUpdate(request, decodeInput(request, checkLimits(patched)), live);
+  });
+}
+
+function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
+  const { view, target, query, subresource } = request;
+  if (!query.get("fieldManager")) throw badRequest("fieldManager is required for apply patch");
+  const input = decodeInput(request, patch, true);
+  if (input["apiVersion"] === undefined || input["kind"] === undefined)
+    throw badRequest("apiVersion and kind must be set in an apply configuration");
+  if (getPath(input, "metadata.managedFields") !== undefined)
+    throw badRequest("metadata.managedFields must be nil");
+  const manager = getManager(request);
+  const configuration = decodeObject(view.store(input, undefined), manager.type, true).value;
+  return updateObject(request, (live) => {
+    if (live === undefined && subresource !== undefined) throw notFound(target);
+    checkVersion(target, input, live);
+    return applyConfiguration(live, configuration, manager, readFlag(query, "force"));
+  });
+}
+
+/** Reads, transforms and stores an object, and starts again if a concurrent write came first. */
+async function updateObject(
+  request: ApiRequest,
+  transform: (live: VersionedObject | undefined) => Fields,
+): Promise<object> {
+  for (let attempt = 1; ; attempt++) {
+    const live = await request.client.find(request.target);
+    const object = transform(live);
+    try {
+      return await store(request, object, live);
+    } catch (error) {
+      const isRace = error instanceof StatusError && error.failure.code === 409;
+      if (!isRace || attempt === MAX_PATCH_ATTEMPTS) throw error;
+    }
+  }
+}
+
+function convertUpdate(
+  request: ApiRequest,
+  input: Fields,
+  live: VersionedObject | undefined,
+): Fields {
+  const { target, view } = request;
+  if (live === undefined) throw notFound(target);
+  checkVersion(target, input, live);
+  return trackUpdate(live, normalize(target, view.store(input, live)), getManager(request));
+}
+
+async function store(
+  request: ApiRequest,
+  object: Fields,
+  live: VersionedObject | undefined,
+): Promise<object> {
+  const { client, target, subresource, query, http, view } = request;
+  const outcome = await client.write({
+    target,
+    object,
+    seen: Number(live?.metadata.resourceVersion ?? 0),
+    status: subresource === "status",
+    dryRun: isDryRun(query.getAll("dryRun")),
+  });
+  if (subresource === undefined) request.warnings.push(...listWarnings(outcome.object));
+  http.status = live === undefined ? 201 : 200;
+  return view.present(outcome.object);
+}
+
+/** Decodes an object in the request's view, and checks that it is the one that the URL names. */
+function decodeInput(request: ApiRequest, body: unknown, partial = false): Fields {
+  const { view, target } = request;
+  const { value, unknownFields } = decodeObject(body, getViewType(request), partial);
+  const expectations = [
+    ["apiVersion", view.apiVersion],
+    ["kind", view.kind],
+    ["metadata.namespace", target.namespace],
+    ["metadata.name", target.name],
+  ] as const;
+  for (const [path, expected] of expectations) {
+    const actual = getPath(value, path) || expected;
+    if (expected !== "" && actual !== expected)
+      throw badRequest(`${path} of the object (${actual}) does not match the URL (${expected})`);
+  }
+  reportUnknownFields(request, unknownFields, partial);
+  return value;
+}
+
+function reportUnknownFields(
+  request: ApiRequest,
+  paths: readonly string[],
+  isApply: boolean,
+): void {
+  const { query, view, warnings } = request;
+  const choice = parseChoice("fieldValidation", query.get("fieldValidation"), [
+    "Ignore",
+    "Warn",
+    "Strict",
+  ]);
+  const messages = paths
+    .slice(0, MAX_WARNINGS)
+    .map((path) => `unknown field ${JSON.stringify(path)}`);
+  if (messages.length > 0 && (choice === "Strict" || isApply))
+    throw badRequest(
+      `the request cannot be handled as a ${view.kind}: strict decoding error: ${messages.join(", ")}`,
+    );
+  if (choice !== "Ignore") warnings.push(...messages);
+}
+
+function checkVersion(
+  target: ResourceTarget,
+  input: Fields,
+  live: VersionedObject | undefined,
+): void {
+  const version = getPath(input, "metadata.resourceVersion");
+  if (version && live !== undefined && version !== live.metadata.resourceVersion)
+    throw conflict(target);
+}
+
+function generateName({ random }: ApiRequest, input: Fields): string {
+  const prefix = getPath(input, "metadata.generateName");
+  if (typeof prefix !== "string") return "";
+  const suffix = Array.from({ length: SUFFIX_LENGTH }, () =>
+    SUFFIX_ALPHABET.charAt(random.int(SUFFIX_ALPHABET.length)),
+  );
+  return prefix.slice(0, MAX_GENERATED_NAME_LENGTH - SUFFIX_LENGTH) + suffix.join("");
+}
+
+function getManager({ query, http, target, subresource, clock }: ApiRequest): FieldManager {
+  const program = http.get("user-agent").split("/")[0]?.slice(0, MAX_MANAGER_LENGTH);
+  const name = query.get("fieldManager") || program || "unknown";
+  if (name.length > MAX_MANAGER_LENGTH)
+    throw badRequest(`fieldManager may not be more than ${MAX_MANAGER_LENGTH} characters`);
+  const apiVersion = getApiVersion(target.kind);
+  const type = getKindType(apiVersion, target.kind);
+  return { name, subresource, apiVersion, type, time: formatTime(clock.wall()) };
+}
+
+function getViewType({ view }: ApiRequest): StructType {
+  return getKindType(view.apiVersion, view.kind);
+}
+
+function normalize({ kind }: ResourceTarget, object: Fields): Fields {
+  return normalizeObject(object, getKindType(getApiVersion(kind), kind));
+}

@@ -1,0 +1,141 @@
+import type { KubernetesApiServer } from "../../api/kubernetes/index.ts";
+import { isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
+import { formatAddress, type Logger, type Platform } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { SerialQueue } from "../../lib/util/serial-queue.ts";
+import {
+  type ClusterRow,
+  isAnyAddress,
+  KUBERNETES_SERVER_NAME,
+  type KubernetesEndpoint,
+} from "../../model/index.ts";
+import { watchSwarmTables } from "../../orchestrator/index.ts";
+import type { RunningNode } from "../roles/index.ts";
+import {
+  KUBERNETES_CERTIFICATE_LIFETIME_MS,
+  KUBERNETES_CHECK_MS,
+  MAX_QUEUED_KUBERNETES_CHECKS,
+} from "./limits.ts";
+
+/**
+ * Serves the Kubernetes API on a server once the cluster has turned it on, and keeps its
+ * certificate current. A failure to listen is logged and retried, and never stops the agent.
+ */
+export class KubernetesListener implements AsyncDisposable {
+  readonly #agent: RunningNode;
+  readonly #platform: Pick<Platform, "clock" | "random">;
+  readonly #logger: Logger;
+  readonly #queue = new SerialQueue(MAX_QUEUED_KUBERNETES_CHECKS);
+  readonly #subscription: Disposable;
+  #timer: Disposable | undefined;
+  #isClosed = false;
+  #server: KubernetesApiServer | undefined;
+  #port: number | undefined;
+  #issued: { readonly certificate: string; readonly issuer: string } | undefined;
+  #adminToken = "";
+
+  constructor(agent: RunningNode, platform: Pick<Platform, "clock" | "random" | "log">) {
+    this.#agent = agent;
+    this.#platform = platform;
+    this.#logger = platform.log.logger.named("kubernetes");
+    this.#subscription = watchSwarmTables(agent.state, ["clusters"], () => this.#check());
+    this.#check();
+  }
+
+  /** Opens the listener. `adminToken` may come from a write that this server has not yet applied. */
+  async open(adminToken: string): Promise<KubernetesEndpoint> {
+    if (this.#adminToken !== "" && adminToken !== "" && adminToken !== this.#adminToken)
+      this.#server?.disconnectClients();
+    this.#adminToken = adminToken || this.#adminToken;
+    const cluster = this.#cluster;
+    if (cluster === undefined) throw new KvorumError("unavailable", "The cluster has no CA yet");
+    const { address, port } = this.#agent.config.kubernetes;
+    if (port < 0)
+      throw new KvorumError("bad-request", "ports.kubernetes disables the API on this agent");
+    const bound = await this.#queue.run(() => this.#ensureListening(cluster));
+    const host = isAnyAddress(address) ? this.#agent.config.advertiseAddr : address;
+    return {
+      server: `https://${formatAddress(host, bound)}`,
+      certificateAuthority: cluster.authority.certificate,
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    this.#subscription[Symbol.dispose]();
+    this.#timer?.[Symbol.dispose]();
+    await this.#queue.run(async () => this.#server?.[Symbol.asyncDispose]());
+  }
+
+  get #cluster(): ClusterRow | undefined {
+    return this.#agent.state.swarm.cluster().value;
+  }
+
+  #check(): void {
+    const token = this.#cluster?.kubernetes?.token;
+    if (token === undefined || this.#agent.config.kubernetes.port < 0) return;
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = this.#platform.clock.after(KUBERNETES_CHECK_MS, () => this.#check());
+    runInBackground(this.open(token), (error) => {
+      if (!this.#isClosed)
+        this.#logger.warn("Failed to serve the Kubernetes API", { error: getErrorMessage(error) });
+    });
+  }
+
+  async #ensureListening(cluster: ClusterRow): Promise<number> {
+    if (this.#isClosed) throw new KvorumError("unavailable", "The agent is stopping");
+    this.#server ??= await this.#createServer();
+    await this.#renewCertificate(this.#server, cluster);
+    if (this.#port === undefined) {
+      this.#port = await this.#listen(this.#server);
+      const address = formatAddress(this.#agent.config.kubernetes.address, this.#port);
+      this.#logger.info("Serving the Kubernetes API", { address });
+    }
+    return this.#port;
+  }
+
+  async #createServer(): Promise<KubernetesApiServer> {
+    const { KubernetesApiServer } = await import("../../api/kubernetes/index.ts");
+    const { backend, callers } = this.#agent;
+    const { clock, random } = this.#platform;
+    return new KubernetesApiServer({
+      backend,
+      clock,
+      random,
+      logger: this.#logger,
+      getAdminToken: () => (callers.aclsDenyByDefault ? undefined : this.#adminToken),
+    });
+  }
+
+  async #listen(server: KubernetesApiServer): Promise<number> {
+    const { kubernetes, devMode } = this.#agent.config;
+    const { address, port } = kubernetes;
+    try {
+      return await server.listen(address, port);
+    } catch (error) {
+      // A dev agent takes any free port, which `kvorum kubeconfig` then reports.
+      if (devMode) return server.listen(address, 0);
+      const message = `Cannot listen on ${formatAddress(address, port)}; set ports.kubernetes`;
+      throw new KvorumError("unavailable", `${message}: ${getErrorMessage(error)}`);
+    }
+  }
+
+  async #renewCertificate(server: KubernetesApiServer, cluster: ClusterRow): Promise<void> {
+    const { authority, rotation, id: organization } = cluster;
+    const now = this.#platform.clock.wall();
+    const issued = this.#issued;
+    if (issued?.issuer === authority.certificate && !isRenewalDue(issued.certificate, now)) return;
+    const { advertiseAddr, kubernetes } = this.#agent.config;
+    const own = [advertiseAddr, kubernetes.address].filter((address) => !isAnyAddress(address));
+    const { certificate, key } = await issueCertificate(authority, {
+      subject: { commonName: KUBERNETES_SERVER_NAME, unit: "kubernetes-api", organization },
+      addresses: [...new Set([...own, "127.0.0.1", "::1", "localhost", KUBERNETES_SERVER_NAME])],
+      now,
+      lifetimeMs: KUBERNETES_CERTIFICATE_LIFETIME_MS,
+    });
+    // The cross-signed CA keeps kubeconfigs from before a CA rotation working for now.
+    server.setCertificate([certificate, rotation?.crossSigned ?? ""].join("\n"), key);
+    this.#issued = { certificate, issuer: authority.certificate };
+  }
+}

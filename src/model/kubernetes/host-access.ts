@@ -1,0 +1,51 @@
+import type { AnyObject } from "./kinds.ts";
+import { type CommonSecurityContext, listContainers, type PodSpec } from "./pod.ts";
+
+/** Returns the pod spec in a pod or a workload, with its field path. */
+export function findPodSpec(
+  object: AnyObject,
+): { readonly spec: PodSpec; readonly path: string } | undefined {
+  switch (object.kind) {
+    case "Pod":
+      return { spec: object.spec, path: "spec" };
+    case "CronJob":
+      return {
+        spec: object.spec.jobTemplate.spec.template.spec,
+        path: "spec.jobTemplate.spec.template.spec",
+      };
+    case "DaemonSet":
+    case "Deployment":
+    case "Job":
+    case "ReplicaSet":
+    case "ReplicationController":
+    case "StatefulSet":
+      return { spec: object.spec.template.spec, path: "spec.template.spec" };
+    default:
+      return undefined;
+  }
+}
+
+/** Returns the name of a setting that gives a pod access to its host, if it has one. */
+export function findHostAccess(spec: PodSpec): string | undefined {
+  const contexts = listContainers(spec).map(({ securityContext }) => securityContext ?? {});
+  const settings = {
+    hostNetwork: spec.hostNetwork,
+    hostPID: spec.hostPID,
+    hostIPC: spec.hostIPC,
+    hostPath: spec.volumes?.some(({ hostPath }) => hostPath !== undefined),
+    sysctls: (spec.securityContext?.sysctls?.length ?? 0) > 0,
+    privileged: contexts.some(({ privileged }) => privileged),
+    "capabilities.add": contexts.some(({ capabilities }) => capabilities?.add?.some(isPowerful)),
+    Unconfined: [spec.securityContext ?? {}, ...contexts].some(isUnconfined),
+  };
+  return Object.entries(settings).find(([, isSet]) => isSet)?.[0];
+}
+
+/** Containers have `NET_BIND_SERVICE` by default, and many charts drop all others and add it. */
+function isPowerful(capability: string): boolean {
+  return capability.toUpperCase().replace(/^CAP_/, "") !== "NET_BIND_SERVICE";
+}
+
+function isUnconfined({ seccompProfile, appArmorProfile }: CommonSecurityContext): boolean {
+  return seccompProfile?.type === "Unconfined" || appArmorProfile?.type === "Unconfined";
+}

@@ -1,0 +1,171 @@
+import { unreachable } from "../../../lib/util/assert.ts";
+import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
+import { canonicalizeQuantity, formatTime, parseTime } from "../index.ts";
+import { badRequest } from "./errors.ts";
+import { type Fields, isFields } from "./fields.ts";
+import type { Field, ScalarType, StructType, ValueType } from "./table.ts";
+
+export interface DecodedObject {
+  readonly value: Fields;
+  /** The paths of the fields that the schema does not have. They are not part of `value`. */
+  readonly unknownFields: readonly string[];
+}
+
+/** Numbers and flags for which zero means "not set". Elsewhere, as in `replicas`, it is a value. */
+const ZERO_IS_UNSET: ReadonlySet<string> = new Set(
+  `failureThreshold generation globalDefault healthCheckNodePort hostIPC hostNetwork hostPID
+  hostPort initialDelaySeconds minReadySeconds nodePort number observedGeneration paused
+  periodSeconds publishNotReadyAddresses readOnly stdin stdinOnce successThreshold targetPort
+  timeoutSeconds tty unschedulable`.split(/\s+/),
+);
+/** Optional strings for which the empty string differs from no value. */
+const EMPTY_IS_SET: ReadonlySet<string> = new Set(["storageClassName"]);
+const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[+-]\d\d:\d\d)$/;
+const GO_JSON_TYPES: Readonly<Record<string, string>> = { boolean: "bool" };
+
+/**
+ * Checks a value against its schema and returns it in canonical form: without nulls, empty
+ * collections and unset values, and with the schema's defaults. With `partial`, only nulls are
+ * dropped and nothing is added, as an apply configuration requires. Throws `StatusError` with code
+ * 400 for a value of the wrong type.
+ */
+export function decodeObject(input: unknown, type: StructType, partial = false): DecodedObject {
+  const decoder = new Decoder(type.name, partial);
+  return { value: decoder.decodeStruct(input, type, ""), unknownFields: decoder.unknownFields };
+}
+
+class Decoder {
+  readonly unknownFields: string[] = [];
+  readonly #rootName: string;
+  readonly #partial: boolean;
+
+  constructor(rootName: string, partial: boolean) {
+    this.#rootName = rootName;
+    this.#partial = partial;
+  }
+
+  decodeStruct(input: unknown, type: StructType, path: string): Fields {
+    if (!isFields(input)) return this.#throwMismatch(input, type.name, path);
+    const getFieldPath = (key: string): string => (path === "" ? key : `${path}.${key}`);
+    const result: Record<string, unknown> = {};
+    for (const [key, raw] of Object.entries(input)) {
+      const field = type.fields.get(key);
+      if (field === undefined) this.unknownFields.push(getFieldPath(key));
+      else if (raw !== null && raw !== undefined) {
+        const value = this.#decode(raw, field.type, getFieldPath(key));
+        if (this.#partial || !isUnset(key, field, value)) result[key] = value;
+      }
+    }
+    if (this.#partial) return result;
+    for (const [key, field] of type.fields) {
+      if (result[key] === undefined && hasDefault(field))
+        result[key] = this.#decode(field.default, field.type, getFieldPath(key));
+    }
+    return result;
+  }
+
+  #decode(input: unknown, type: ValueType, path: string): unknown {
+    switch (type.kind) {
+      case "struct":
+        return this.decodeStruct(input ?? {}, type, path);
+      case "list":
+        if (!Array.isArray(input)) return this.#throwMismatch(input, "array", path);
+        return input.map((item, at) => this.#decode(item, type.item, `${path}[${at}]`));
+      case "map":
+        if (!isFields(input)) return this.#throwMismatch(input, "map", path);
+        return Object.fromEntries(
+          Object.entries(input).map(([key, item]) => [
+            key,
+            this.#decode(item, type.item, `${path}.${key}`),
+          ]),
+        );
+      default:
+        return (
+          this.#decodeScalar(input ?? getZeroValue(type), type, path) ??
+          this.#throwMismatch(input, type.kind, path)
+        );
+    }
+  }
+
+  /** Returns `undefined` if the input has the wrong JSON type. */
+  #decodeScalar(input: unknown, { kind }: ScalarType, path: string): unknown {
+    const isText = typeof input === "string";
+    switch (kind) {
+      case "string":
+        return isText ? input : undefined;
+      case "boolean":
+        return typeof input === "boolean" ? input : undefined;
+      case "int32":
+        return isInt32(input) ? input : undefined;
+      case "int64":
+        return Number.isSafeInteger(input) ? input : undefined;
+      case "intOrString":
+        return isText || isInt32(input) ? input : undefined;
+      case "opaque":
+        return isFields(input) ? input : undefined;
+      case "bytes":
+        return isText ? this.#decodeBytes(input, path) : undefined;
+      case "quantity":
+        return isText || typeof input === "number" ? this.#decodeQuantity(input, path) : undefined;
+      case "time":
+      case "microTime":
+        return isText ? this.#decodeTime(input, kind, path) : undefined;
+      default:
+        return unreachable(kind);
+    }
+  }
+
+  #decodeBytes(input: string, path: string): string {
+    const text = input.replace(/[\r\n]/g, "");
+    const offset = findInvalidBase64Offset(text);
+    if (offset === undefined) return text;
+    return this.#throw(`${path}: illegal base64 data at input byte ${offset}`);
+  }
+
+  #decodeQuantity(input: string | number, path: string): string {
+    const syntax = "^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$";
+    return (
+      canonicalizeQuantity(String(input).trim()) ??
+      this.#throw(`${path}: quantities must match the regular expression '${syntax}'`)
+    );
+  }
+
+  #decodeTime(input: string, kind: "time" | "microTime", path: string): string {
+    const match = RFC_3339.exec(input);
+    const unixMs = parseTime(input);
+    if (match === null || Number.isNaN(unixMs))
+      return this.#throw(`${path}: cannot parse ${JSON.stringify(input)} as an RFC 3339 time`);
+    const micros = (match[1] ?? "").padEnd(6, "0").slice(0, 6);
+    return kind === "time" ? formatTime(unixMs) : formatTime(unixMs).replace("Z", `.${micros}Z`);
+  }
+
+  #throwMismatch(input: unknown, expected: string, path: string): never {
+    const found = Array.isArray(input) ? "array" : (GO_JSON_TYPES[typeof input] ?? typeof input);
+    const target = path === "" ? "Go value" : `Go struct field ${this.#rootName}.${path}`;
+    return this.#throw(`json: cannot unmarshal ${found} into ${target} of type ${expected}`);
+  }
+
+  #throw(cause: string): never {
+    throw badRequest(`the request cannot be handled as a ${this.#rootName}: ${cause}`);
+  }
+}
+
+function isInt32(value: unknown): boolean {
+  return typeof value === "number" && (value | 0) === value;
+}
+
+/** Returns the value of a `null` item in a list or map. */
+function getZeroValue({ kind }: ScalarType): unknown {
+  return kind === "string" || kind === "bytes" ? "" : 0;
+}
+
+function isUnset(key: string, { type }: Field, value: unknown): boolean {
+  if (type.kind === "list" || type.kind === "map") return Object.keys(value as object).length === 0;
+  if (value === "") return !EMPTY_IS_SET.has(key);
+  return (value === 0 || value === false) && ZERO_IS_UNSET.has(key);
+}
+
+/** Optional fields list their zero value as a default, but are omitted when they have it. */
+function hasDefault(field: Field): boolean {
+  return field.default !== undefined && (field.required || Boolean(field.default));
+}

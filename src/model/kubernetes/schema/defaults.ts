@@ -1,0 +1,224 @@
+import { decodeObject } from "./decode.ts";
+import { asFields, asList, type Fields, getPath, isFields, omitFields } from "./fields.ts";
+import { getChildType, type StructType, type ValueType } from "./table.ts";
+
+/** Returns a struct with its defaults. Nested structs receive theirs afterward. */
+type Defaulter = (value: Fields) => Fields;
+
+const withDefaults =
+  (defaults: Fields): Defaulter =>
+  (value) => ({ ...defaults, ...value });
+
+const withFileMode = withDefaults({ defaultMode: 0o644 });
+const withTcp = withDefaults({ protocol: "TCP" });
+const RBAC_GROUP = "rbac.authorization.k8s.io";
+
+/** The defaults of Kubernetes 1.34 that its schemas do not list, by struct name. */
+const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
+  Object.entries<Defaulter>({
+    Pod: defaultPod,
+    PodSpec: defaultPodSpec,
+    Container: (container) => ({
+      imagePullPolicy: isLatest(container["image"]) ? "Always" : "IfNotPresent",
+      terminationMessagePath: "/dev/termination-log",
+      terminationMessagePolicy: "File",
+      ...container,
+    }),
+    Probe: withDefaults({
+      timeoutSeconds: 1,
+      periodSeconds: 10,
+      successThreshold: 1,
+      failureThreshold: 3,
+    }),
+    HTTPGetAction: withDefaults({ path: "/", scheme: "HTTP" }),
+    ObjectFieldSelector: withDefaults({ apiVersion: "v1" }),
+    Volume: (volume) => (Object.keys(volume).length > 1 ? volume : { ...volume, emptyDir: {} }),
+    ConfigMapVolumeSource: withFileMode,
+    SecretVolumeSource: withFileMode,
+    DownwardAPIVolumeSource: withFileMode,
+    ProjectedVolumeSource: withFileMode,
+    ServiceAccountTokenProjection: withDefaults({ expirationSeconds: 3600 }),
+
+    ReplicationController: defaultReplicationController,
+    ReplicaSetSpec: withDefaults({ replicas: 1, template: {} }),
+    DeploymentSpec: withDefaults({
+      replicas: 1,
+      revisionHistoryLimit: 10,
+      progressDeadlineSeconds: 600,
+    }),
+    DeploymentStrategy: defaultStrategy,
+    RollingUpdateDeployment: withDefaults({ maxSurge: "25%", maxUnavailable: "25%" }),
+    DaemonSetSpec: withDefaults({ revisionHistoryLimit: 10 }),
+    DaemonSetUpdateStrategy: defaultStrategy,
+    RollingUpdateDaemonSet: withDefaults({ maxSurge: 0, maxUnavailable: 1 }),
+    StatefulSetSpec: withDefaults({
+      replicas: 1,
+      revisionHistoryLimit: 10,
+      podManagementPolicy: "OrderedReady",
+      persistentVolumeClaimRetentionPolicy: {},
+    }),
+    StatefulSetUpdateStrategy: (strategy) =>
+      strategy["type"] === undefined ? defaultStrategy(strategy) : strategy,
+    RollingUpdateStatefulSetStrategy: withDefaults({ partition: 0 }),
+    StatefulSetPersistentVolumeClaimRetentionPolicy: withDefaults({
+      whenDeleted: "Retain",
+      whenScaled: "Retain",
+    }),
+    Job: defaultJob,
+    CronJobSpec: withDefaults({
+      concurrencyPolicy: "Allow",
+      suspend: false,
+      successfulJobsHistoryLimit: 3,
+      failedJobsHistoryLimit: 1,
+    }),
+    HorizontalPodAutoscalerSpec: withDefaults({ minReplicas: 1 }),
+
+    ServiceSpec: defaultServiceSpec,
+    ServicePort: (port) => ({ targetPort: port["port"], ...port }),
+    EndpointPort: withTcp,
+    NetworkPolicyPort: withTcp,
+    NetworkPolicySpec: (spec) => ({
+      policyTypes: spec["egress"] === undefined ? ["Ingress"] : ["Ingress", "Egress"],
+      ...spec,
+    }),
+
+    Namespace: (namespace) =>
+      withLabels(namespace, {
+        ...asFields(getPath(namespace, "metadata.labels")),
+        "kubernetes.io/metadata.name": getPath(namespace, "metadata.name") ?? "",
+      }),
+    Secret: defaultSecret,
+    PersistentVolumeClaim: withDefaults({ apiVersion: "v1", kind: "PersistentVolumeClaim" }),
+    PersistentVolumeClaimSpec: withDefaults({ volumeMode: "Filesystem" }),
+    PersistentVolumeClaimStatus: withDefaults({ phase: "Pending" }),
+    PersistentVolumeSpec: withDefaults({
+      volumeMode: "Filesystem",
+      persistentVolumeReclaimPolicy: "Retain",
+    }),
+    StorageClass: withDefaults({ reclaimPolicy: "Delete", volumeBindingMode: "Immediate" }),
+    RoleRef: (role) => ({ ...role, apiGroup: role["apiGroup"] || RBAC_GROUP }),
+    Subject: (subject) =>
+      subject["kind"] === "ServiceAccount" ? subject : { apiGroup: RBAC_GROUP, ...subject },
+  }),
+);
+
+/**
+ * Returns an object in the form in which it is stored: canonical, with all defaults and without
+ * unknown fields. It is idempotent. Throws as `decodeObject` does.
+ */
+export function normalizeObject(input: unknown, type: StructType): Fields {
+  const defaulted = applyDefaults(decodeObject(input, type).value, type);
+  // A default can add a struct, which in turn has defaults in the schema and in the table.
+  return asFields(applyDefaults(decodeObject(defaulted, type).value, type));
+}
+
+function applyDefaults(value: unknown, type: ValueType | undefined): unknown {
+  if (type?.kind === "list") return asList(value).map((item) => applyDefaults(item, type.item));
+  if (type?.kind !== "struct" || !isFields(value)) return value;
+  const entries = Object.entries(DEFAULTERS.get(type.name)?.(value) ?? value);
+  return Object.fromEntries(
+    entries.map(([key, field]) => [key, applyDefaults(field, getChildType(type, key))]),
+  );
+}
+
+function isLatest(image: unknown): boolean {
+  const [name = "", digest] = String(image).split("@");
+  const tag = /:([^:/]+)$/.exec(name)?.[1];
+  return tag === "latest" || (tag === undefined && digest === undefined);
+}
+
+function defaultPodSpec(spec: Fields): Fields {
+  const account = spec["serviceAccountName"] ?? spec["serviceAccount"];
+  return {
+    restartPolicy: "Always",
+    terminationGracePeriodSeconds: 30,
+    dnsPolicy: "ClusterFirst",
+    schedulerName: "default-scheduler",
+    securityContext: {},
+    ...spec,
+    ...(account !== undefined && { serviceAccountName: account, serviceAccount: account }),
+  };
+}
+
+/** Sets the defaults that a pod has, but a pod template does not. */
+function defaultPod(pod: Fields): Fields {
+  const spec = asFields(pod["spec"]);
+  const lists = ["containers", "initContainers"]
+    .filter((key) => spec[key] !== undefined)
+    .map((key) => [key, asList(spec[key]).map((each) => defaultRequests(asFields(each)))]);
+  const defaults = { enableServiceLinks: true, serviceAccount: "default" };
+  return { ...pod, spec: { ...defaults, ...spec, ...Object.fromEntries(lists) } };
+}
+
+function defaultRequests(container: Fields): Fields {
+  const resources = asFields(container["resources"]);
+  if (resources["limits"] === undefined) return container;
+  const requests = { ...asFields(resources["limits"]), ...asFields(resources["requests"]) };
+  return { ...container, resources: { ...resources, requests } };
+}
+
+function defaultStrategy(strategy: Fields): Fields {
+  const { type = "RollingUpdate" } = strategy;
+  return type === "RollingUpdate" ? { type, rollingUpdate: {}, ...strategy } : strategy;
+}
+
+function withLabels(object: Fields, labels: unknown): Fields {
+  return { ...object, metadata: { ...asFields(object["metadata"]), labels } };
+}
+
+/** Gives a workload without labels those of its pod template. */
+function inheritTemplateLabels(object: Fields): Fields {
+  const labels = getPath(object, "spec.template.metadata.labels");
+  const hasLabels = getPath(object, "metadata.labels") !== undefined;
+  return hasLabels || labels === undefined ? object : withLabels(object, labels);
+}
+
+function defaultReplicationController(controller: Fields): Fields {
+  const selector = getPath(controller, "spec.template.metadata.labels");
+  const defaults = { template: {}, ...(selector !== undefined && { selector }) };
+  const spec = { ...defaults, ...asFields(controller["spec"]) };
+  return inheritTemplateLabels({ ...controller, spec });
+}
+
+function defaultJob(job: Fields): Fields {
+  const spec = asFields(job["spec"]);
+  const defaults = {
+    ...(spec["parallelism"] === undefined && { parallelism: 1, completions: 1 }),
+    backoffLimit: 6,
+    completionMode: "NonIndexed",
+    manualSelector: false,
+    suspend: false,
+    podReplacementPolicy: spec["podFailurePolicy"] === undefined ? "TerminatingOrFailed" : "Failed",
+  };
+  return inheritTemplateLabels({ ...job, spec: { ...defaults, ...spec } });
+}
+
+function defaultServiceSpec(spec: Fields): Fields {
+  const { type = "ClusterIP" } = spec;
+  const isExposed = type === "NodePort" || type === "LoadBalancer";
+  return {
+    type,
+    sessionAffinity: "None",
+    ...(spec["sessionAffinity"] === "ClientIP" && {
+      sessionAffinityConfig: { clientIP: { timeoutSeconds: 10_800 } },
+    }),
+    ...(type !== "ExternalName" && { internalTrafficPolicy: "Cluster" }),
+    ...(isExposed && { externalTrafficPolicy: "Cluster" }),
+    ...(type === "LoadBalancer" && { allocateLoadBalancerNodePorts: true }),
+    ...spec,
+  };
+}
+
+/** Moves the write-only `stringData` into `data`. */
+function defaultSecret(secret: Fields): Fields {
+  const encoded = Object.entries(asFields(secret["stringData"])).map(([key, text]) => [
+    key,
+    Buffer.from(String(text)).toString("base64"),
+  ]);
+  const data = { ...asFields(secret["data"]), ...Object.fromEntries(encoded) };
+  return {
+    type: "Opaque",
+    ...omitFields(secret, "stringData"),
+    ...(encoded.length > 0 && { data }),
+  };
+}

@@ -1,0 +1,34 @@
+/** A JSON object whose keys may be user-chosen. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+export function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Returns the value if it is an object, and an empty object otherwise. */
+export function asFields(value: unknown): Fields {
+  return isFields(value) ? value : {};
+}
+
+/** Returns the value if it is an array, and an empty array otherwise. */
+export function asList(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}
+
+/** Returns the value at a dotted path such as `spec.nodeName`, or `undefined`. */
+export function getPath(value: unknown, path: string): unknown {
+  return path
+    .split(".")
+    .reduce((at, key) => (isFields(at) && Object.hasOwn(at, key) ? at[key] : undefined), value);
+}
+
+/** Returns a copy of an object without the given keys. */
+export function omitFields(value: object, ...keys: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key)));
+}
+
+/** Reports whether objects and arrays are nested more than `depth` levels deep. */
+export function exceedsDepth(value: unknown, depth: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return depth === 0 || Object.values(value).some((child) => exceedsDepth(child, depth - 1));
+}

@@ -1,0 +1,5 @@
+export * from "./decode.ts";
+export * from "./defaults.ts";
+export * from "./errors.ts";
+export * from "./fields.ts";
+export * from "./table.ts";

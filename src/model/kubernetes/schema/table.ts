@@ -1,0 +1,177 @@
+import { assert } from "../../../lib/util/assert.ts";
+import schemas from "./schemas.json" with { type: "json" };
+
+/** An OpenAPI schema, with Kubernetes' extensions and the protobuf field number. */
+export interface OpenApiSchema {
+  readonly $ref?: string;
+  readonly type?: string;
+  readonly format?: string;
+  readonly enum?: readonly string[];
+  readonly default?: unknown;
+  readonly required?: readonly string[];
+  readonly properties?: Readonly<Record<string, OpenApiSchema>>;
+  readonly additionalProperties?: OpenApiSchema;
+  readonly items?: OpenApiSchema;
+  readonly "x-protobuf"?: readonly number[];
+  readonly "x-kubernetes-map-type"?: string;
+  readonly "x-kubernetes-list-type"?: string;
+  readonly "x-kubernetes-list-map-keys"?: readonly string[];
+  readonly "x-kubernetes-patch-strategy"?: string;
+  readonly "x-kubernetes-patch-merge-key"?: string;
+  readonly "x-kubernetes-group-version-kind"?: readonly {
+    readonly group: string;
+    readonly version: string;
+    readonly kind: string;
+  }[];
+}
+
+export const OPENAPI_SCHEMAS = schemas as Readonly<Record<string, OpenApiSchema>>;
+export const SCHEMA_REF_PREFIX = "#/components/schemas/";
+
+/** The type of a value, with all references resolved. */
+export type ValueType = ScalarType | StructType | ListType | MapType;
+
+export interface ScalarType {
+  readonly kind:
+    | "string"
+    | "bytes"
+    | "int32"
+    | "int64"
+    | "boolean"
+    | "quantity"
+    | "intOrString"
+    | "time"
+    | "microTime"
+    | "opaque";
+  readonly values?: readonly string[] | undefined;
+}
+
+export interface StructType {
+  readonly kind: "struct";
+  /** The name without its package, such as `PodSpec`. */
+  readonly name: string;
+  readonly fields: ReadonlyMap<string, Field>;
+  /** Whether server-side apply treats the value as a whole. */
+  readonly atomic: boolean;
+}
+
+export interface MapType {
+  readonly kind: "map";
+  readonly item: ValueType;
+  readonly atomic: boolean;
+}
+
+export interface ListType {
+  readonly kind: "list";
+  readonly item: ValueType;
+  /** The fields that identify an item in an apply: none for a set, `undefined` if it is atomic. */
+  readonly applyKeys: readonly string[] | undefined;
+  /** The same for a strategic merge patch. */
+  readonly patchKeys: readonly string[] | undefined;
+}
+
+export interface Field {
+  readonly type: ValueType;
+  readonly required: boolean;
+  readonly default: unknown;
+  /** A path of field numbers, because JSON flattens some nested messages. */
+  readonly protobuf: readonly number[];
+}
+
+const SPECIAL_TYPES: ReadonlyMap<string, ScalarType["kind"]> = new Map([
+  ["Quantity", "quantity"],
+  ["IntOrString", "intOrString"],
+  ["Time", "time"],
+  ["MicroTime", "microTime"],
+]);
+
+const compiled = new Map<string, ValueType>();
+const namesByKind: ReadonlyMap<string, string> = new Map(
+  Object.entries(OPENAPI_SCHEMAS).flatMap(([name, schema]) =>
+    (schema["x-kubernetes-group-version-kind"] ?? []).map(({ group, version, kind }) => [
+      `${group === "" ? version : `${group}/${version}`} ${kind}`,
+      name,
+    ]),
+  ),
+);
+
+/** Returns the name of a served kind's schema. */
+export function getSchemaName(apiVersion: string, kind: string): string {
+  const name = namesByKind.get(`${apiVersion} ${kind}`);
+  assert(name !== undefined, "every served kind has a schema");
+  return name;
+}
+
+export function getKindType(apiVersion: string, kind: string): StructType {
+  return getStructType(getSchemaName(apiVersion, kind));
+}
+
+export function getStructType(name: string): StructType {
+  const type = getNamedType(name);
+  assert(type.kind === "struct", "the schema describes an object");
+  return type;
+}
+
+/** Returns the type of a struct's field or a map's value, or `undefined` if there is none. */
+export function getChildType(type: ValueType | undefined, key: string): ValueType | undefined {
+  if (type?.kind === "struct") return type.fields.get(key)?.type;
+  return type?.kind === "map" ? type.item : undefined;
+}
+
+function getNamedType(fullName: string): ValueType {
+  const type = compiled.get(fullName) ?? compileNamedType(fullName);
+  compiled.set(fullName, type);
+  return type;
+}
+
+function compileNamedType(fullName: string): ValueType {
+  const schema = OPENAPI_SCHEMAS[fullName];
+  assert(schema !== undefined, "every referenced schema exists");
+  const name = fullName.slice(fullName.lastIndexOf(".") + 1);
+  if (schema.properties === undefined) return { kind: SPECIAL_TYPES.get(name) ?? "opaque" };
+  const fields = Object.entries(schema.properties).map(([key, property]): [string, Field] => [
+    key,
+    {
+      type: compileType(property),
+      required: schema.required?.includes(key) ?? false,
+      default: property.default,
+      protobuf: property["x-protobuf"] ?? [],
+    },
+  ]);
+  return { kind: "struct", name, fields: new Map(fields), atomic: isAtomic(schema) };
+}
+
+function compileType(schema: OpenApiSchema): ValueType {
+  if (schema.$ref !== undefined) {
+    const type = getNamedType(schema.$ref.slice(SCHEMA_REF_PREFIX.length));
+    return type.kind === "struct" && isAtomic(schema) ? { ...type, atomic: true } : type;
+  }
+  if (schema.items !== undefined) return compileList(schema, compileType(schema.items));
+  if (schema.additionalProperties !== undefined)
+    return {
+      kind: "map",
+      item: compileType(schema.additionalProperties),
+      atomic: isAtomic(schema),
+    };
+  if (schema.type === "integer") return { kind: schema.format === "int32" ? "int32" : "int64" };
+  if (schema.type === "boolean") return { kind: "boolean" };
+  if (schema.type !== "string") return { kind: "opaque" };
+  return { kind: schema.format === "byte" ? "bytes" : "string", values: schema.enum };
+}
+
+function compileList(schema: OpenApiSchema, item: ValueType): ListType {
+  const mergeKey = schema["x-kubernetes-patch-merge-key"];
+  const merges = schema["x-kubernetes-patch-strategy"]?.includes("merge") ?? false;
+  const patchKeys = mergeKey === undefined ? [] : [mergeKey];
+  const isSet = schema["x-kubernetes-list-type"] === "set";
+  return {
+    kind: "list",
+    item,
+    applyKeys: isSet ? [] : schema["x-kubernetes-list-map-keys"],
+    patchKeys: merges ? patchKeys : undefined,
+  };
+}
+
+function isAtomic(schema: OpenApiSchema): boolean {
+  return schema["x-kubernetes-map-type"] === "atomic";
+}

@@ -1,0 +1,81 @@
+import type { Authorizer } from "../../model/acl/index.ts";
+import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
+import { KINDS, type Kind } from "../../model/kubernetes/index.ts";
+import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
+
+/** Cluster-scoped kinds that manifests refer to, and that every token may therefore read. */
+const PUBLIC_KINDS: readonly Kind[] = ["IngressClass", "PriorityClass", "StorageClass"];
+
+/**
+ * Reports whether a token has access to Kubernetes objects. The `operator` rule covers all of them,
+ * and a `kubernetes_namespace` rule covers one namespace. Reading secrets requires write access.
+ */
+export function allowsResources(
+  authorizer: Authorizer,
+  { kind, namespace, name }: ResourceTarget,
+  access: "read" | "write",
+): boolean {
+  const needed = kind === "Secret" ? "write" : access;
+  if (authorizer.allowsGlobal("operator", needed)) return true;
+  const scope = kind === "Namespace" ? name : namespace;
+  // These reads are filtered by namespace.
+  if (scope === "" && access === "read" && (kind === "Namespace" || KINDS[kind].namespaced))
+    return true;
+  if (kind !== "Namespace" && !KINDS[kind].namespaced)
+    return access === "read" && PUBLIC_KINDS.includes(kind);
+  return scope !== "" && authorizer.allows("kubernetes_namespace", scope, needed);
+}
+
+/** A token that is limited to namespaces needs the `host` rule even without `enable_host_policy`. */
+export function allowsHostPods(authorizer: Authorizer): boolean {
+  return (
+    authorizer.allowsGlobal("host", "write") &&
+    (authorizer.hasHostRule || authorizer.allowsGlobal("operator", "write"))
+  );
+}
+
+function isVisible(authorizer: Authorizer, row: ResourceRow | undefined): boolean {
+  if (row === undefined) return true;
+  const { namespace = "", name } = row.object.metadata;
+  return allowsResources(authorizer, { kind: row.object.kind, namespace, name }, "read");
+}
+
+const requireAccess =
+  (access: "read" | "write") =>
+  ({ authorizer }: AuthorizationContext, { target }: { readonly target: ResourceTarget }): void =>
+    requirePermission(allowsResources(authorizer, target, access));
+
+type ResourceMethod =
+  `Kubernetes.${"Enable" | "Allowed" | "List" | "Changes" | "Write" | "Delete"}`;
+
+/** The handler of a write also checks host access, once it has decoded the object. */
+export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChecks<M> } = {
+  "Kubernetes.Enable": {
+    enter: ({ authorizer, state }, { rotate }) => {
+      const isEnabled = state.swarm.cluster().value?.kubernetes !== undefined;
+      requirePermission((isEnabled && !rotate) || authorizer.allowsGlobal("operator", "write"));
+    },
+  },
+  "Kubernetes.Allowed": {
+    show: ({ authorizer }, _allowed, { target, access }) =>
+      access === "host"
+        ? allowsResources(authorizer, target, "write") && allowsHostPods(authorizer)
+        : allowsResources(authorizer, target, access),
+  },
+  "Kubernetes.List": {
+    enter: requireAccess("read"),
+    show: ({ authorizer }, { rows, index }) => ({
+      rows: rows.filter((row) => isVisible(authorizer, row)),
+      index,
+    }),
+  },
+  "Kubernetes.Changes": {
+    enter: requireAccess("read"),
+    show: ({ authorizer }, { changes, index }) => ({
+      changes: changes?.filter(({ before, after }) => isVisible(authorizer, after ?? before)),
+      index,
+    }),
+  },
+  "Kubernetes.Write": { enter: requireAccess("write") },
+  "Kubernetes.Delete": { enter: requireAccess("write") },
+};

@@ -1,0 +1,106 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  buildResourcePrefix,
+  getResource,
+  listResources,
+  type MethodRequest,
+  type MethodResponse,
+  type ResourceTarget,
+  type ResourceWriteResult,
+  type SwarmChange,
+  type SwarmWriteResult,
+} from "../../model/index.ts";
+import { KINDS } from "../../model/kubernetes/index.ts";
+import { allowsHostPods } from "../access/resources.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import type { ResourceStoreContext } from "../resource-store/index.ts";
+import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
+import { newUuid } from "../uuid.ts";
+
+const TOKEN_BYTES = 32;
+
+export function readResources(
+  state: StateStore,
+  { kind, namespace, name }: ResourceTarget,
+): Indexed<MethodResponse<"Kubernetes.List">["value"]> {
+  const { rows } = state.resources;
+  const isExact = name !== "" && (namespace !== "" || !KINDS[kind].namespaced);
+  const candidates = isExact
+    ? [getResource(rows, kind, namespace, name) ?? []].flat()
+    : listResources(rows, kind, namespace || undefined);
+  const index = Math.max(1, state.lastIndex);
+  const selected = candidates.filter(({ object }) => name === "" || object.metadata.name === name);
+  return { index, value: { rows: selected, index } };
+}
+
+export function readResourceChanges(
+  state: StateStore,
+  { target, options: { minIndex } }: MethodRequest<"Kubernetes.Changes">,
+  watch?: WatchSet,
+): Indexed<MethodResponse<"Kubernetes.Changes">["value"]> {
+  const { index, value } = state.resources.changes(target.kind, minIndex, watch);
+  const prefix = buildResourcePrefix(target.kind, target.namespace || undefined);
+  const changes = value?.filter(({ before, after }) => {
+    const row = after ?? before;
+    const hasName = target.name === "" || row?.object.metadata.name === target.name;
+    return hasName && row?.id.startsWith(prefix) === true;
+  });
+  return {
+    // A watcher whose position is no longer in the history must not block.
+    index: changes === undefined ? minIndex + 1 : index,
+    value: { changes, index: Math.max(minIndex, state.lastIndex) },
+  };
+}
+
+export async function enableKubernetes(
+  context: ServerContext,
+  { rotate }: MethodRequest<"Kubernetes.Enable">,
+): Promise<MethodResponse<"Kubernetes.Enable">> {
+  const cluster = context.state.swarm.cluster().value;
+  if (cluster === undefined) throw new KvorumError("unavailable", "The cluster has no CA yet");
+  const { enabled, defaultPolicy } = context.access.settings;
+  if (cluster.kubernetes !== undefined && !rotate)
+    return { token: enabled && defaultPolicy === "deny" ? "" : cluster.kubernetes.token };
+  const token = Buffer.from(context.platform.random.bytes(TOKEN_BYTES)).toString("base64url");
+  const put = { ...cluster, kubernetes: { token } };
+  const { conflicts } = await commit(context, [
+    { table: "clusters", seen: cluster.modifyIndex, put },
+  ]);
+  const options = { datacenter: "", token: "" };
+  return enableKubernetes(context, { rotate: rotate && conflicts.length > 0, options });
+}
+
+export async function writeResource(
+  context: ServerContext,
+  request: MethodRequest<"Kubernetes.Write">,
+): Promise<ResourceWriteResult> {
+  const { writeObject } = await import("../resource-store/index.ts");
+  return writeObject(createStoreContext(context, request.options.token), request);
+}
+
+export async function removeResource(
+  context: ServerContext,
+  request: MethodRequest<"Kubernetes.Delete">,
+): Promise<ResourceWriteResult> {
+  const { deleteObject } = await import("../resource-store/index.ts");
+  return deleteObject(createStoreContext(context, request.options.token), request);
+}
+
+function createStoreContext(context: ServerContext, token: string): ResourceStoreContext {
+  const { platform, state, access } = context;
+  return {
+    platform,
+    view: () => state.swarm.view(),
+    commit: (changes) => commit(context, changes),
+    newUid: () => newUuid(platform.random),
+    allowsHost: allowsHostPods(access.tokens.authorizer(token)),
+  };
+}
+
+async function commit(
+  context: ServerContext,
+  changes: readonly SwarmChange[],
+): Promise<SwarmWriteResult> {
+  const at = context.platform.clock.wall();
+  return unwrapOutcome(await propose(context, "swarm.write", { changes, whole: true, at }));
+}

@@ -1,0 +1,147 @@
+import type { Random } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
+import {
+  containsAddress,
+  formatSubnetAddress,
+  getSubnetSize,
+  parseSubnet,
+} from "../../lib/util/subnet.ts";
+import { getResource, listResources } from "../../model/index.ts";
+import { SERVICE_SUBNET, type Service, type ServicePort } from "../../model/kubernetes/index.ts";
+import { invalid, omitFields, StatusError } from "../../model/kubernetes/schema/index.ts";
+import type { SwarmView } from "../state/index.ts";
+import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
+import { FieldChecker } from "./validation/checker.ts";
+
+type ServiceSpec = Service["spec"];
+
+/** Addresses at the start of the range, which are assigned only on request. */
+const RESERVED_ADDRESSES = 256;
+const IP_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];
+
+interface Allocation {
+  /** The specs of all other services. */
+  readonly others: readonly ServiceSpec[];
+  readonly stored: ServiceSpec | undefined;
+  readonly view: SwarmView;
+  readonly random: Random;
+  readonly check: FieldChecker;
+}
+
+/**
+ * Assigns a service its cluster IP and node ports. An update that omits them keeps the stored ones.
+ * The table's unique index rejects a value that a concurrent write has taken.
+ */
+export function allocateService(
+  service: Service,
+  { view, random }: Pick<Allocation, "view" | "random">,
+): Service {
+  const { namespace, name } = service.metadata;
+  const row = getResource(view.resources, "Service", namespace, name);
+  const others = listResources(view.resources, "Service")
+    .filter((other) => other !== row)
+    .map(({ object }) => object.spec);
+  const check = new FieldChecker();
+  const allocation = { others, stored: row?.object.spec, view, random, check: check.at("spec") };
+  const current = dropStaleFields(service.spec, allocation.stored);
+  const spec = withNodePorts(withClusterIp(current, allocation), allocation);
+  if (check.errors.length > 0) throw invalid({ kind: "Service", name }, check.errors);
+  return { ...service, spec };
+}
+
+function hasNodePorts({ type }: ServiceSpec): boolean {
+  return type === "NodePort" || type === "LoadBalancer";
+}
+
+/** Removes what the previous type needed and the new one does not allow. */
+function dropStaleFields(spec: ServiceSpec, stored: ServiceSpec | undefined): ServiceSpec {
+  if (stored === undefined || stored.type === spec.type) return spec;
+  const stale = [
+    ...(spec.type === "ExternalName" ? [...IP_FIELDS, "internalTrafficPolicy"] : []),
+    ...(spec.type === "LoadBalancer" ? [] : ["allocateLoadBalancerNodePorts"]),
+    ...(hasNodePorts(spec) ? [] : ["externalTrafficPolicy"]),
+  ];
+  const ports = hasNodePorts(spec) ? spec.ports : spec.ports?.map(withoutNodePort);
+  return { ...omitFields(spec, ...stale), type: spec.type, ...(ports && { ports }) };
+}
+
+function withoutNodePort({ nodePort: _dropped, ...port }: ServicePort): ServicePort {
+  return port;
+}
+
+function withClusterIp(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
+  if (spec.type === "ExternalName") return spec;
+  const { others, stored, random, check } = allocation;
+  const subnet = parseSubnet(SERVICE_SUBNET);
+  assert(subnet !== undefined, "the service subnet is valid");
+  const taken = new Set(others.map(({ clusterIP }) => clusterIP));
+  const requested = spec.clusterIP ?? spec.clusterIPs?.[0] ?? stored?.clusterIP;
+  if (requested !== undefined && requested !== "None") {
+    const reject = (cause: string): void =>
+      check.at("clusterIPs").invalid([requested], `failed to allocate IP ${requested}: ${cause}`);
+    if (requested.includes(":") || !containsAddress(subnet, requested))
+      reject(`the provided IP is not in the valid range. The range is ${SERVICE_SUBNET}`);
+    else if (taken.has(requested)) reject("provided IP is already allocated");
+  }
+  const size = Number(getSubnetSize(subnet)) - RESERVED_ADDRESSES - 1;
+  const getAddress = (at: number): string =>
+    formatSubnetAddress(subnet, BigInt(RESERVED_ADDRESSES + at));
+  const clusterIP = requested ?? pickFree("cluster IP", { size, taken, random }, getAddress);
+  const defaults = { ipFamilies: ["IPv4"], ipFamilyPolicy: "SingleStack" };
+  return { ...defaults, ...spec, clusterIP, clusterIPs: [clusterIP] };
+}
+
+function withNodePorts(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
+  if (!hasNodePorts(spec) || spec.ports === undefined) return spec;
+  const { stored, random, check } = allocation;
+  const taken = listTakenPorts(allocation);
+  const held = stored?.ports ?? [];
+  for (const [at, { nodePort }] of spec.ports.entries()) {
+    if (nodePort === undefined || held.some((port) => port.nodePort === nodePort)) continue;
+    const field = check.at("ports").item(at).at("nodePort");
+    const range = `The range of valid ports is ${FIRST_NODE_PORT}-${LAST_NODE_PORT}`;
+    if (nodePort < FIRST_NODE_PORT || nodePort > LAST_NODE_PORT)
+      field.invalid(nodePort, `provided port is not in the valid range. ${range}`);
+    else if (taken.has(nodePort)) field.invalid(nodePort, "provided port is already allocated");
+  }
+  const requested = new Set(spec.ports.map(({ nodePort }) => nodePort));
+  for (const nodePort of [...requested, ...held.map((port) => port.nodePort)]) taken.add(nodePort);
+  const size = LAST_NODE_PORT - FIRST_NODE_PORT + 1;
+  const ports = spec.ports.map((port) => {
+    if (port.nodePort !== undefined) return port;
+    const previous = held.find(({ name }) => name === port.name)?.nodePort;
+    if (previous !== undefined && !requested.has(previous)) return { ...port, nodePort: previous };
+    if (spec.allocateLoadBalancerNodePorts === false) return port;
+    const nodePort = pickFree("node port", { size, taken, random }, (at) => FIRST_NODE_PORT + at);
+    taken.add(nodePort);
+    return { ...port, nodePort };
+  });
+  return { ...spec, ports };
+}
+
+/** Returns the ports that other services, including Swarm's, open on the nodes. */
+function listTakenPorts({ others, view }: Allocation): Set<number | undefined> {
+  const ofKubernetes = others.flatMap(({ type, ports = [] }) =>
+    ports.flatMap(({ port, nodePort }) => (type === "LoadBalancer" ? [port, nodePort] : nodePort)),
+  );
+  const ofSwarm = [...view.services.entries()].flatMap(([, { spec, endpoint }]) =>
+    [...(spec.EndpointSpec?.Ports ?? []), ...(endpoint?.ports ?? [])].map(
+      ({ PublishedPort }) => PublishedPort,
+    ),
+  );
+  return new Set([...ofKubernetes, ...ofSwarm]);
+}
+
+/** Returns the first free value of a range, starting at a random position. */
+function pickFree<T>(
+  what: string,
+  range: { readonly size: number; readonly taken: ReadonlySet<unknown>; readonly random: Random },
+  getValue: (at: number) => T,
+): T {
+  const start = range.random.int(range.size);
+  for (let step = 0; step < range.size; step++) {
+    const value = getValue((start + step) % range.size);
+    if (!range.taken.has(value)) return value;
+  }
+  throw new StatusError(500, "InternalError", `failed to allocate a ${what}: range is full`);
+}

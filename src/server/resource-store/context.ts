@@ -1,0 +1,50 @@
+import type { Platform } from "../../lib/platform/index.ts";
+import type {
+  ResourceTarget,
+  ResourceWriteResult,
+  SwarmChange,
+  SwarmWriteResult,
+} from "../../model/index.ts";
+import type { AnyObject } from "../../model/kubernetes/index.ts";
+import { conflict, StatusError } from "../../model/kubernetes/schema/index.ts";
+import type { SwarmView } from "../state/index.ts";
+import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
+
+/** The leader's facilities for one request. */
+export interface ResourceStoreContext {
+  readonly platform: Pick<Platform, "clock" | "random">;
+  view(): SwarmView;
+  /** Writes a batch atomically. */
+  commit(changes: readonly SwarmChange[]): Promise<SwarmWriteResult>;
+  newUid(): string;
+  /** Whether the caller may give pods access to their hosts. */
+  readonly allowsHost: boolean;
+}
+
+/** The effect of a request. Without changes, the object stays at the version `seen`. */
+export interface WritePlan {
+  readonly kind: "stored" | "deleted";
+  readonly object: AnyObject;
+  readonly seen: number;
+  readonly changes: readonly SwarmChange[];
+}
+
+/** Plans and commits a write, and plans it again if a concurrent write came first. */
+export async function commitPlan(
+  context: ResourceStoreContext,
+  { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },
+  plan: (view: SwarmView) => WritePlan,
+): Promise<ResourceWriteResult> {
+  try {
+    for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
+      const { kind, object, seen, changes } = plan(context.view());
+      if (dryRun || changes.length === 0) return { kind, object, index: seen };
+      const { index, conflicts } = await context.commit(changes);
+      if (conflicts.length === 0) return { kind, object, index };
+    }
+    return { kind: "failed", failure: conflict(target).failure };
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    return { kind: "failed", failure: error.failure };
+  }
+}

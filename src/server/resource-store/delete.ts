@@ -1,0 +1,153 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  deleteResource,
+  getResource,
+  listResources,
+  type MethodRequest,
+  putResource,
+  type ResourceDeleteOptions,
+  type ResourceRow,
+  type ResourceWriteResult,
+  type SwarmChange,
+} from "../../model/index.ts";
+import {
+  type AnyObject,
+  formatTime,
+  matchesSelector,
+  type Pod,
+  parseTime,
+} from "../../model/kubernetes/index.ts";
+import { conflict, forbidden, notFound, StatusError } from "../../model/kubernetes/schema/index.ts";
+import type { SwarmView } from "../state/index.ts";
+import { commitPlan, type ResourceStoreContext } from "./context.ts";
+
+type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
+
+const PERMANENT_NAMESPACES = ["default", "kube-system", "kube-public"];
+const PROPAGATION_FINALIZERS = {
+  Orphan: ["orphan"],
+  Foreground: ["foregroundDeletion"],
+  Background: [],
+};
+/** Longer grace periods are shortened to ten years, so that their end is a valid time. */
+const MAX_GRACE_SECONDS = 10 * 365 * 86_400;
+
+/** Removes an object, or marks it as terminating if a controller or finalizer has work to do. */
+export function deleteObject(
+  context: ResourceStoreContext,
+  request: DeleteRequest,
+): Promise<ResourceWriteResult> {
+  const { target, deletion, evict } = request;
+  return commitPlan(context, request, (view) => {
+    const row = getResource(view.resources, target.kind, target.namespace, target.name);
+    if (row === undefined) throw notFound(target);
+    checkPreconditions(request, row);
+    const seen = row.modifyIndex;
+    const object = markTerminating(row.object, deletion, context.platform.clock.wall());
+    if (isRemovable(object))
+      return { kind: "deleted", object: row.object, seen, changes: [deleteResource(row)] };
+    const budget = evict && row.object.kind === "Pod" ? spendBudget(view, row.object) : [];
+    const changes = deepEqual(object, row.object) ? [] : [putResource(object, seen), ...budget];
+    return { kind: "stored", object, seen, changes };
+  });
+}
+
+/** Reports whether nothing delays an object's removal. Controllers remove pods and namespaces. */
+export function isRemovable({ kind, metadata }: AnyObject): boolean {
+  const isFinalized = metadata.deletionTimestamp !== undefined && !metadata.finalizers?.length;
+  return isFinalized && kind !== "Pod" && kind !== "Namespace";
+}
+
+function checkPreconditions({ target, deletion }: DeleteRequest, row: ResourceRow): void {
+  if (target.kind === "Namespace" && PERMANENT_NAMESPACES.includes(target.name))
+    throw forbidden(target, "this namespace may not be deleted");
+  const preconditions = [
+    ["UID", deletion.uid, row.object.metadata.uid],
+    ["ResourceVersion", deletion.resourceVersion, String(row.modifyIndex)],
+  ];
+  for (const [name, expected, actual] of preconditions) {
+    if (expected !== undefined && expected !== actual)
+      throw conflict(
+        target,
+        `the ${name} in the precondition (${expected}) does not match the ${name} in record (${actual})`,
+      );
+  }
+}
+
+function markTerminating(
+  object: AnyObject,
+  options: ResourceDeleteOptions,
+  now: number,
+): AnyObject {
+  const { finalizers: _replaced, ...metadata } = object.metadata;
+  const finalizers = getFinalizers(object, options);
+  const wanted =
+    object.kind === "Pod"
+      ? (options.gracePeriodSeconds ?? object.spec.terminationGracePeriodSeconds)
+      : 0;
+  // A repeated deletion can only shorten the grace period, which counts from the first one.
+  const { deletionTimestamp, deletionGracePeriodSeconds: previous } = metadata;
+  const grace = Math.min(wanted, previous ?? MAX_GRACE_SECONDS);
+  const start =
+    deletionTimestamp === undefined ? now : parseTime(deletionTimestamp) - (previous ?? 0) * 1000;
+  const marked = {
+    ...object,
+    metadata: {
+      ...metadata,
+      ...(finalizers.length > 0 && { finalizers }),
+      deletionTimestamp: formatTime(start + grace * 1000),
+      deletionGracePeriodSeconds: grace,
+    },
+  };
+  return marked.kind === "Namespace" ? { ...marked, status: { phase: "Terminating" } } : marked;
+}
+
+function getFinalizers(
+  { kind, metadata: { finalizers = [], deletionTimestamp } }: AnyObject,
+  { propagationPolicy }: ResourceDeleteOptions,
+): readonly string[] {
+  // These two kinds predate garbage collection, and keep their pods unless the client objects.
+  const orphansByDefault =
+    (kind === "Job" || kind === "ReplicationController") && deletionTimestamp === undefined;
+  const policy = propagationPolicy ?? (orphansByDefault ? "Orphan" : undefined);
+  if (policy === undefined) return finalizers;
+  const builtIn: readonly string[] = Object.values(PROPAGATION_FINALIZERS).flat();
+  return [
+    ...finalizers.filter((name) => !builtIn.includes(name)),
+    ...PROPAGATION_FINALIZERS[policy],
+  ];
+}
+
+/** Returns the change to the pod's disruption budget. Throws 429 if it allows no eviction. */
+function spendBudget({ resources }: SwarmView, pod: Pod): readonly SwarmChange[] {
+  if (pod.status?.phase !== "Running" || pod.metadata.deletionTimestamp !== undefined) return [];
+  const [row, second] = listResources(
+    resources,
+    "PodDisruptionBudget",
+    pod.metadata.namespace,
+  ).filter(({ object }) => matchesSelector(object.spec.selector, pod.metadata.labels));
+  if (row === undefined) return [];
+  if (second !== undefined)
+    throw new StatusError(500, "InternalError", "This pod has more than one PodDisruptionBudget");
+  const { metadata, spec, status } = row.object;
+  const isReady = pod.status.conditions?.some(
+    (condition) => condition.type === "Ready" && condition.status === "True",
+  );
+  if (!isReady && spec.unhealthyPodEvictionPolicy === "AlwaysAllow") return [];
+  if (status === undefined || (status.observedGeneration ?? 0) < (metadata.generation ?? 0))
+    throw budgetError(`The disruption budget ${metadata.name} is still being processed`);
+  const { currentHealthy, desiredHealthy, disruptionsAllowed } = status;
+  if (!isReady && currentHealthy >= desiredHealthy) return [];
+  if (disruptionsAllowed <= 0)
+    throw budgetError(
+      `The disruption budget ${metadata.name} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`,
+    );
+  const spent = { ...status, disruptionsAllowed: disruptionsAllowed - 1 };
+  return [putResource({ ...row.object, status: spent }, row.modifyIndex)];
+}
+
+function budgetError(cause: string): StatusError {
+  const message = "Cannot evict pod as it would violate the pod's disruption budget.";
+  const causes = [{ reason: "DisruptionBudget", message: cause }];
+  return new StatusError(429, "TooManyRequests", message, { causes });
+}

@@ -1,0 +1,3 @@
+export type { ResourceStoreContext } from "./context.ts";
+export { deleteObject } from "./delete.ts";
+export { writeObject } from "./write.ts";

@@ -1,0 +1,140 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { listResources } from "../../model/index.ts";
+import {
+  type AnyObject,
+  DEFAULT_CLASS_ANNOTATION,
+  formatTime,
+  getOwn,
+  type Job,
+  type Kind,
+  type PersistentVolumeClaim,
+} from "../../model/kubernetes/index.ts";
+import {
+  decodeObject,
+  getKindType,
+  getPath,
+  omitFields,
+} from "../../model/kubernetes/schema/index.ts";
+import type { SwarmView } from "../state/index.ts";
+import type { ResourceStoreContext } from "./context.ts";
+
+/** Metadata that only the server sets. */
+const SYSTEM_FIELDS = [
+  "uid",
+  "creationTimestamp",
+  "generation",
+  "deletionTimestamp",
+  "deletionGracePeriodSeconds",
+];
+const KINDS_WITH_GENERATION: readonly Kind[] = [
+  "CronJob",
+  "DaemonSet",
+  "Deployment",
+  "Ingress",
+  "IngressClass",
+  "Job",
+  "NetworkPolicy",
+  "Pod",
+  "PodDisruptionBudget",
+  "ReplicaSet",
+  "ReplicationController",
+  "StatefulSet",
+];
+const INITIAL_PHASES: Partial<Record<Kind, string>> = {
+  Namespace: "Active",
+  PersistentVolume: "Pending",
+  PersistentVolumeClaim: "Pending",
+  Pod: "Pending",
+};
+
+/** Sets the fields that the server owns in a new object. */
+export function prepareCreate(
+  context: ResourceStoreContext,
+  view: SwarmView,
+  input: AnyObject,
+): AnyObject {
+  const metadata = {
+    ...omitFields(input.metadata, ...SYSTEM_FIELDS),
+    uid: context.newUid(),
+    creationTimestamp: formatTime(context.platform.clock.wall()),
+  };
+  const object = withStatus({ ...input, metadata }, buildInitialStatus(input));
+  switch (object.kind) {
+    case "Job":
+      return withJobSelector(object);
+    case "PersistentVolumeClaim":
+      return withDefaultClass(object, view);
+    default:
+      return object;
+  }
+}
+
+/** Carries the status and the fields that the server owns over from the stored object. */
+export function prepareUpdate(input: AnyObject, before: AnyObject): AnyObject {
+  const owned = Object.entries(before.metadata).filter(([key]) => SYSTEM_FIELDS.includes(key));
+  const metadata = {
+    ...omitFields(input.metadata, ...SYSTEM_FIELDS),
+    ...Object.fromEntries(owned),
+  };
+  return withStatus({ ...input, metadata }, getPath(before, "status"));
+}
+
+export function prepareStatusUpdate(input: AnyObject, before: AnyObject): AnyObject {
+  const { managedFields } = input.metadata;
+  const metadata = { ...before.metadata, ...(managedFields && { managedFields }) };
+  return withStatus({ ...before, metadata }, getPath(input, "status"));
+}
+
+/** Increments `generation` if the spec has changed. */
+export function withGeneration(object: AnyObject, before: AnyObject | undefined): AnyObject {
+  if (!KINDS_WITH_GENERATION.includes(object.kind)) return object;
+  // A Deployment's annotations are copied to its ReplicaSets, so they count as part of its spec.
+  const paths = object.kind === "Deployment" ? ["spec", "metadata.annotations"] : ["spec"];
+  if (paths.every((path) => deepEqual(getPath(object, path), getPath(before, path)))) return object;
+  const generation = (before?.metadata.generation ?? 0) + 1;
+  return { ...object, metadata: { ...object.metadata, generation } };
+}
+
+function withStatus(object: object, status: unknown): AnyObject {
+  const result: object = {
+    ...omitFields(object, "status"),
+    ...(status !== undefined && { status }),
+  };
+  return result as AnyObject;
+}
+
+function buildInitialStatus({ apiVersion, kind }: AnyObject): unknown {
+  const type = getKindType(apiVersion, kind).fields.get("status")?.type;
+  if (type?.kind !== "struct") return undefined;
+  return decodeObject({ phase: INITIAL_PHASES[kind] }, type).value;
+}
+
+/** Generates the selector and the labels that tie a job to its own pods. */
+function withJobSelector(job: Job): Job {
+  const { metadata, spec } = job;
+  if (spec.manualSelector === true) return job;
+  const matchLabels = { "batch.kubernetes.io/controller-uid": metadata.uid };
+  const labels = {
+    ...spec.template.metadata?.labels,
+    ...matchLabels,
+    "batch.kubernetes.io/job-name": metadata.name,
+    "controller-uid": metadata.uid,
+    "job-name": metadata.name,
+  };
+  const template = { ...spec.template, metadata: { ...spec.template.metadata, labels } };
+  return {
+    ...job,
+    metadata: { labels, ...metadata },
+    spec: { ...spec, selector: { matchLabels }, template },
+  };
+}
+
+function withDefaultClass(claim: PersistentVolumeClaim, view: SwarmView): PersistentVolumeClaim {
+  const [newest] = listResources(view.resources, "StorageClass")
+    .filter(
+      ({ object }) => getOwn(object.metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true",
+    )
+    .toSorted((a, b) => b.createIndex - a.createIndex);
+  if (newest === undefined) return claim;
+  return { ...claim, spec: { storageClassName: newest.object.metadata.name, ...claim.spec } };
+}

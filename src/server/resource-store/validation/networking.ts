@@ -1,0 +1,78 @@
+import type { Ingress, IngressBackend, Service } from "../../../model/kubernetes/index.ts";
+import { asList, getPath } from "../../../model/kubernetes/schema/index.ts";
+import type { FieldChecker } from "./checker.ts";
+import { validateLabels, validatePort } from "./common.ts";
+import { dnsLabel, dnsSubdomain, hostPattern, ipAddress, serviceName } from "./names.ts";
+
+export function validateService(
+  { spec }: Service,
+  before: Service | undefined,
+  root: FieldChecker,
+): void {
+  const check = root.at("spec");
+  const isHeadless = spec.clusterIP === "None";
+  if (spec.type === "ExternalName") {
+    check.at("externalName").requiredText(spec.externalName?.replace(/\.$/, ""), dnsSubdomain);
+    if (spec.clusterIP !== undefined)
+      check.at("clusterIP").forbidden("may not be set for ExternalName services");
+  } else if (spec.ports === undefined && !isHeadless) check.at("ports").required();
+  if (isHeadless && (spec.type === "NodePort" || spec.type === "LoadBalancer"))
+    check.at("clusterIPs[0]").invalid("None", `may not be set to 'None' for ${spec.type} services`);
+  const previousIp = before?.spec.clusterIP;
+  if (previousIp !== undefined && (spec.clusterIP ?? previousIp) !== previousIp)
+    check.at("clusterIPs[0]").invalid([spec.clusterIP], "may not change once set");
+  check.each("ipFamilies", asList(getPath(spec, "ipFamilies")), (family, item) =>
+    item.oneOf(family, ["IPv4"]),
+  );
+  validateServicePorts(spec, check);
+  validateLabels(spec.selector, check.at("selector"));
+  check.each("externalIPs", spec.externalIPs, (ip, item) => item.matches(ip, ipAddress));
+}
+
+export function validateIngress({ spec }: Ingress, _before: unknown, root: FieldChecker): void {
+  const check = root.at("spec");
+  if (spec.rules === undefined && spec.defaultBackend === undefined)
+    check.invalid(spec, "either `defaultBackend` or `rules` must be specified");
+  if (spec.defaultBackend !== undefined)
+    validateBackend(spec.defaultBackend, check.at("defaultBackend"));
+  check.each("tls", spec.tls, ({ hosts, secretName }, tls) => {
+    tls.each("hosts", hosts, (host, item) => item.matches(host, hostPattern));
+    tls.at("secretName").matches(secretName, dnsSubdomain);
+  });
+  check.each("rules", spec.rules, ({ host, http }, rule) => {
+    rule.at("host").matches(host, hostPattern);
+    rule.each("http.paths", http?.paths, ({ path = "", pathType, backend }, item) => {
+      const mayBeEmpty = path === "" && pathType === "ImplementationSpecific";
+      if (!path.startsWith("/") && !mayBeEmpty)
+        item.at("path").invalid(path, "must be an absolute path");
+      validateBackend(backend, item.at("backend"));
+    });
+  });
+}
+
+function validateServicePorts({ type, ports = [] }: Service["spec"], check: FieldChecker): void {
+  const [names, numbers, nodePorts] = [new Set(), new Set(), new Set()];
+  check.each("ports", ports, ({ name, port, protocol, targetPort, nodePort }, item) => {
+    if (ports.length > 1 || name !== undefined) item.at("name").requiredText(name, dnsLabel);
+    item.at("name").unique(name, names);
+    validatePort(port, item.at("port"));
+    validatePort(targetPort, item.at("targetPort"));
+    item.unique(`${port}/${protocol}`, numbers);
+    if (nodePort === undefined) return;
+    item.at("nodePort").unique(`${nodePort}/${protocol}`, nodePorts);
+    if (type === "ClusterIP" || type === "ExternalName")
+      item.at("nodePort").forbidden(`may not be used when \`type\` is '${type}'`);
+  });
+}
+
+function validateBackend({ service }: IngressBackend, check: FieldChecker): void {
+  if (service === undefined) {
+    check.at("service").required("Kvorum routes only to services");
+    return;
+  }
+  const { name, port = {} } = service;
+  check.at("service.name").requiredText(name, serviceName);
+  check.at("service.port").exactlyOne(port, ["name", "number"], "port name or number");
+  validatePort(port.name, check.at("service.port.name"));
+  validatePort(port.number, check.at("service.port.number"));
+}

@@ -1,0 +1,66 @@
+// A security setting is either enforced or refused, never ignored.
+import type {
+  CommonSecurityContext,
+  PodSpec,
+  SecurityContext,
+  TemplateMeta,
+} from "../../../model/kubernetes/index.ts";
+import { getPath } from "../../../model/kubernetes/schema/index.ts";
+import type { FieldChecker } from "./checker.ts";
+
+const UNENFORCEABLE = "Kvorum cannot enforce this setting";
+const MAX_ID = 2_147_483_647;
+const APPARMOR_ANNOTATION = "container.apparmor.security.beta.kubernetes.io/";
+
+export function validatePodSecurity(spec: PodSpec, check: FieldChecker): void {
+  if (spec.hostUsers === false) check.at("hostUsers").forbidden(UNENFORCEABLE);
+  if (spec.runtimeClassName !== undefined) check.at("runtimeClassName").forbidden(UNENFORCEABLE);
+  if (spec.hostPID && spec.shareProcessNamespace)
+    check.at("shareProcessNamespace").invalid(true, "cannot be enabled together with hostPID");
+  const context = spec.securityContext ?? {};
+  const field = check.at("securityContext");
+  validateCommonSecurity(context, field);
+  field.at("fsGroup").between(context.fsGroup, 0, MAX_ID);
+  field.each("supplementalGroups", context.supplementalGroups, (id, item) =>
+    item.between(id, 0, MAX_ID),
+  );
+  if (context.supplementalGroupsPolicy === "Strict")
+    field.at("supplementalGroupsPolicy").forbidden(UNENFORCEABLE);
+}
+
+export function validateContainerSecurity(
+  context: SecurityContext | undefined,
+  check: FieldChecker,
+): void {
+  if (context === undefined) return;
+  validateCommonSecurity(context, check);
+  if (context.procMount === "Unmasked") check.at("procMount").forbidden(UNENFORCEABLE);
+  if (context.privileged && context.allowPrivilegeEscalation === false)
+    check.invalid(
+      context,
+      "cannot set `allowPrivilegeEscalation` to false and `privileged` to true",
+    );
+}
+
+/** Refuses the annotations that predate `appArmorProfile`, unless they name the default profile. */
+export function validateSecurityAnnotations(
+  metadata: TemplateMeta | undefined,
+  check: FieldChecker,
+): void {
+  for (const [key, profile] of Object.entries(metadata?.annotations ?? {})) {
+    if (key.startsWith(APPARMOR_ANNOTATION) && profile !== "runtime/default")
+      check.at("annotations").item(key).forbidden("use securityContext.appArmorProfile instead");
+  }
+}
+
+function validateCommonSecurity(context: CommonSecurityContext, check: FieldChecker): void {
+  check.at("runAsUser").between(context.runAsUser, 0, MAX_ID);
+  check.at("runAsGroup").between(context.runAsGroup, 0, MAX_ID);
+  for (const name of ["seccompProfile", "appArmorProfile"] as const)
+    if (context[name]?.type === "Localhost") check.at(`${name}.type`).forbidden(UNENFORCEABLE);
+  // Many charts send an empty `seLinuxOptions`.
+  if (Object.keys(context.seLinuxOptions ?? {}).length > 0)
+    check.at("seLinuxOptions").forbidden(UNENFORCEABLE);
+  if (getPath(context, "windowsOptions.hostProcess") === true)
+    check.at("windowsOptions.hostProcess").forbidden(UNENFORCEABLE);
+}

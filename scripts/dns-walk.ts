@@ -4,9 +4,9 @@ import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { DnsAgent } from "../test/unit/api/dns/recording.ts";
 import { reply, TestRecursor } from "../test/unit/api/dns/support.ts";
 import { generateCatalog } from "./dns-walk/catalog.ts";
+import { type Difference, DnsComparison } from "./dns-walk/comparison.ts";
 import { generateDnsConfig } from "./dns-walk/config.ts";
 import { generateQuestion } from "./dns-walk/questions.ts";
-import { type Difference, DnsComparison } from "./dns-walk/sides.ts";
 import { Rng } from "./walk/rng.ts";
 
 const USAGE = `npm run dns-walk -- [--walks 5] [--questions 300] [--seed 1]

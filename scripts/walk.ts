@@ -7,7 +7,7 @@ import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { ServerProcess } from "../test/support/server-process.ts";
 import { until } from "../test/support/until.ts";
 import { neighbourSteps } from "./walk/neighbours.ts";
-import { findOrderMismatch, type IndexPair, normalizeResponse } from "./walk/seen.ts";
+import { findOrderMismatch, type IndexPair, normalizeResponse } from "./walk/normalize.ts";
 import { generateSteps, type Step } from "./walk/steps.ts";
 
 const USAGE = `npm run walk -- [--walks 20] [--writes 40] [--seed 1] [--neighbours]

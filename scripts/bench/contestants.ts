@@ -1,7 +1,7 @@
 import { Cluster, type ClusterOptions } from "../../test/support/cluster.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import type { BenchResults } from "./figures.ts";
 import type { Loader } from "./loader.ts";
+import type { BenchResults } from "./results.ts";
 
 /** Index of etcd's column in the results table. */
 export const ETCD_COLUMN = 2;

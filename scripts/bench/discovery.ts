@@ -6,7 +6,7 @@ import {
   type RunningContestant,
   withClusters,
 } from "./contestants.ts";
-import { processorMs } from "./costs.ts";
+import { processorMs } from "./cpu-cost.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 import { measureFanOut, openBlockingQueries } from "./watchers.ts";
 

@@ -8,7 +8,7 @@ import {
   type RunningContestant,
   withClusters,
 } from "./contestants.ts";
-import { processorMs } from "./costs.ts";
+import { processorMs } from "./cpu-cost.ts";
 import { measureFanOut, openBlockingQueries } from "./watchers.ts";
 
 const WATCHERS = 500;

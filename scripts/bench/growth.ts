@@ -2,7 +2,7 @@ import type { Cluster } from "../../test/support/cluster.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { until } from "../../test/support/until.ts";
 import { type BenchContext, withClusters } from "./contestants.ts";
-import { processorMs } from "./costs.ts";
+import { processorMs } from "./cpu-cost.ts";
 import { waitForFirstWrite } from "./failover.ts";
 import { type GrowthDataKind, KINDS } from "./growth-kinds.ts";
 import type { LoadJob } from "./load.ts";

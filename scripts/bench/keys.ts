@@ -8,7 +8,7 @@ import {
   type RunningContestant,
   withClusters,
 } from "./contestants.ts";
-import { processorMs } from "./costs.ts";
+import { processorMs } from "./cpu-cost.ts";
 import { Etcd, etcdLocker, etcdPut, etcdRequests, etcdStreamed, etcdWatch } from "./etcd.ts";
 import { fill, keyName } from "./fill.ts";
 import type { LoadJob } from "./load.ts";

@@ -1,6 +1,6 @@
 import type { Api } from "../../test/support/api.ts";
 import { alternate, type BenchContext, withClusters } from "./contestants.ts";
-import { processorMs } from "./costs.ts";
+import { processorMs } from "./cpu-cost.ts";
 
 const WORKERS = 8;
 const KEY = "/v1/kv/bench/lock";

@@ -1,7 +1,7 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { alternate, type BenchContext } from "./contestants.ts";
-import { median } from "./figures.ts";
 import type { LoadJob } from "./load.ts";
+import { median } from "./results.ts";
 
 /** Short enough that adjacent runs see the same background load. */
 const TURN_SECONDS = 0.2;

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { getProgramFamily } from "../../test/support/programs.ts";
 import type { BenchContext } from "./contestants.ts";
-import { type BenchResult, format, median } from "./figures.ts";
+import { type BenchResult, format, median } from "./results.ts";
 
 /** The sections of the page and their headings, in the order in which they run. */
 export const PAGE_SECTIONS: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import { FakeSwarm } from "../../test/unit/orchestrator/support/fake-swarm.ts";
 import type { BenchContext } from "./contestants.ts";
-import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./crowd/services.ts";
+import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./simulated-agents/services.ts";
 
 /** Simulated time per step. */
 const STEP_MS = 50;

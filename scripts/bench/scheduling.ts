@@ -1,8 +1,8 @@
 import { sleep } from "../../test/support/until.ts";
 import type { BenchContext } from "./contestants.ts";
-import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./crowd/services.ts";
-import { type MeasuredCost, type ServiceJson, SwarmRun } from "./crowd/swarm-run.ts";
-import { median } from "./figures.ts";
+import { median } from "./results.ts";
+import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./simulated-agents/services.ts";
+import { type MeasuredCost, type ServiceJson, SwarmRun } from "./simulated-agents/swarm-run.ts";
 
 /** Number of services with a published port. */
 const PUBLISHED = 10;

@@ -5,8 +5,8 @@ import { Scope } from "../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { until } from "../../test/support/until.ts";
 import type { BenchContext } from "./contestants.ts";
-import type { BenchResults } from "./figures.ts";
 import { RawConnection } from "./raw-connection.ts";
+import type { BenchResults } from "./results.ts";
 import type { RoutingTableCost } from "./traffic-parts.ts";
 import {
   type BenchPath,
@@ -15,7 +15,7 @@ import {
   PARTS,
   PORT,
   startBenchPaths,
-} from "./traffic-ways.ts";
+} from "./traffic-paths.ts";
 
 const CONNECTIONS = 16;
 const BULK_CONNECTIONS = 4;

@@ -2,8 +2,8 @@ import { SWARM_TABLES, type SwarmChange, type TaskReport } from "../model/index.
 import { propose, type ServerContext, unwrapOutcome } from "./context.ts";
 import type { MemberSource } from "./interfaces.ts";
 import { UNRESPONSIVE_SERVER_MS } from "./limits.ts";
+import { LostMemberDetector } from "./lost-member-detector.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
-import { LostMemberDetector } from "./presumed-lost.ts";
 import { type SwarmView, WatchSet } from "./state/index.ts";
 
 const WORKLOAD_TABLES = SWARM_TABLES.filter((table) => table !== "resources");

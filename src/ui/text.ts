@@ -4,10 +4,10 @@ import {
   type MessageKey,
   type MessageValues,
   selectLanguage,
-} from "./texts/format.ts";
-import type { Language } from "./texts/text.ts";
+} from "./messages/format.ts";
+import type { Language } from "./messages/text.ts";
 
-export { LANGUAGES, type MessageKey } from "./texts/format.ts";
+export { LANGUAGES, type MessageKey } from "./messages/format.ts";
 
 const STORAGE_KEY = "language";
 export const getStoredLanguage = (): string => localStorage.getItem(STORAGE_KEY) ?? "";

@@ -11,7 +11,7 @@ import type { SwarmView } from "../../src/server/state/index.ts";
 import { SimProcess } from "./engine/process.ts";
 import { SimRandom } from "./engine/random.ts";
 import { Scheduler } from "./engine/scheduler.ts";
-import { simLog } from "./ports/log.ts";
+import { simLog } from "./platform/log.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;

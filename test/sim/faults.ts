@@ -2,8 +2,8 @@ import type { SimProcess } from "./engine/process.ts";
 import type { SimRandom } from "./engine/random.ts";
 import type { Scheduler } from "./engine/scheduler.ts";
 import type { FaultProfile } from "./fault-profile.ts";
-import type { SimDisk } from "./ports/disk.ts";
-import type { Links } from "./ports/links.ts";
+import type { SimDisk } from "./platform/disk.ts";
+import type { Links } from "./platform/links.ts";
 
 /** A server into which faults can be injected. */
 export interface FaultTarget {

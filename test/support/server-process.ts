@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Api } from "./api.ts";
-import { captureLogTail, printLogOnFailure } from "./last-words.ts";
+import { captureLogTail, printLogOnFailure } from "./log-tail.ts";
 import { RunningProgram } from "./processes.ts";
 import { until } from "./until.ts";
 

@@ -1,4 +1,4 @@
-import { bracketIpv6Host } from "../../lib/util/bare-ipv6.ts";
+import { bracketIpv6Host } from "../../lib/util/bracket-ipv6.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 /** The address of an agent's HTTP API: a TCP address or a Unix socket. */

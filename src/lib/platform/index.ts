@@ -33,6 +33,7 @@ export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
 export { pause } from "./pause.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
+export { getCurrentProcessInfo } from "./process-info.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { type RecurringOptions, RecurringTask } from "./recurring.ts";
 export {
@@ -40,7 +41,6 @@ export {
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
-export { getCurrentProcessInfo } from "./this-process.ts";
 export { TlsContext, type TlsContextOptions, type TlsPeer } from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";
 export { listenAtPath, type SocketAccess } from "./unix-socket.ts";

@@ -1,6 +1,6 @@
 import http from "node:http";
 import { unescape as percentDecode } from "node:querystring";
-import { bracketIpv6Url } from "../util/bare-ipv6.ts";
+import { bracketIpv6Url } from "../util/bracket-ipv6.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { redactUrl } from "../util/redact-url.ts";
 import { realClock } from "./clock.ts";

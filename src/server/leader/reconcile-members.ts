@@ -14,8 +14,8 @@ import {
   RECONCILE_PAUSE_FACTOR,
 } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
+import { areMemberListsEqual } from "./compare-members.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
-import { areMemberListsEqual } from "./same-members.ts";
 
 const SERF_CHECK_ID = "serfHealth";
 

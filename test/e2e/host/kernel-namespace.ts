@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import type { Backend } from "../../../src/agent/network/proxy/balancer.ts";
 import { KernelForwarder } from "../../../src/agent/network/proxy/kernel-path.ts";
 import type { KernelRoute } from "../../../src/agent/network/proxy/kernel-rules.ts";
-import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-choice.ts";
+import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-selector.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { until } from "../../support/until.ts";

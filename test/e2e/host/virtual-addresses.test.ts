@@ -15,7 +15,7 @@ import {
 } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { TrafficService } from "../../../src/model/index.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";

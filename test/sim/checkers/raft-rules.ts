@@ -4,8 +4,8 @@ import type { Index, NodeId, Term } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { RaftImage } from "../ports/raft-image.ts";
-import type { StorageWatcher } from "../ports/raft-storage.ts";
+import type { RaftImage } from "../platform/raft-image.ts";
+import type { StorageWatcher } from "../platform/raft-storage.ts";
 
 interface Mark {
   readonly term: Term;

@@ -9,7 +9,7 @@ import type { NodeId } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import { NO_METRICS, simLog } from "../ports/log.ts";
+import { NO_METRICS, simLog } from "../platform/log.ts";
 
 export interface SimRaftOptions {
   readonly scheduler: Scheduler;

@@ -7,10 +7,10 @@ import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { FaultProfile } from "../fault-profile.ts";
 import type { FaultTarget } from "../faults.ts";
-import { SimDisk } from "../ports/disk.ts";
-import { RaftImage } from "../ports/raft-image.ts";
-import { SimRaftStorage } from "../ports/raft-storage.ts";
-import type { DatagramNet } from "../ports/raft-transport.ts";
+import { SimDisk } from "../platform/disk.ts";
+import { RaftImage } from "../platform/raft-image.ts";
+import { SimRaftStorage } from "../platform/raft-storage.ts";
+import type { DatagramNet } from "../platform/raft-transport.ts";
 import { openSimRaft } from "./open-raft.ts";
 import { RegisterMachine } from "./register-machine.ts";
 

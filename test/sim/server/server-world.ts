@@ -11,9 +11,9 @@ import {
   NO_FAULTS,
 } from "../fault-profile.ts";
 import { FaultInjector } from "../faults.ts";
-import { Links } from "../ports/links.ts";
-import { SimInternet } from "../ports/network.ts";
-import type { RaftImage } from "../ports/raft-image.ts";
+import { Links } from "../platform/links.ts";
+import { SimInternet } from "../platform/network.ts";
+import type { RaftImage } from "../platform/raft-image.ts";
 import { checkArchive } from "./archive-check.ts";
 import type { StoreInput } from "./calls.ts";
 import { ServiceOwners } from "./owners.ts";

@@ -8,7 +8,7 @@ import { onContactLost } from "../../../src/server/contact-lost.ts";
 import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
 import { LockHandover } from "../../../src/server/lock-handover.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 function createFakeRaft() {
   let notify: (view: LeadershipView) => void = () => undefined;

@@ -7,7 +7,7 @@ import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
 import { CallCancellation } from "../../../src/server/cancel.ts";
 import { LeaderForwarder } from "../../../src/server/forward.ts";
 import { LeadershipTracker } from "../../../src/server/leadership.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 const A = { id: asNodeId("a"), address: "a:1" };
 const B = { id: asNodeId("b"), address: "b:1" };

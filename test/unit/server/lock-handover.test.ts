@@ -5,7 +5,7 @@ import { EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { KvEntry } from "../../../src/model/index.ts";
 import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "../../../src/server/limits.ts";
 import { LockHandover, type LockWait } from "../../../src/server/lock-handover.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 const entry = (session: string, lockIndex: number): KvEntry => ({
   key: EMPTY_BYTES,

@@ -6,7 +6,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
 import { MemberReconciler } from "../../../src/server/leader/reconcile-members.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { until } from "../../support/until.ts";
 import { node, StoreHarness } from "./state/harness.ts";
 

@@ -5,8 +5,8 @@ import {
   formatMessage,
   selectLanguage,
   UI_MESSAGES,
-} from "../../../src/ui/texts/format.ts";
-import type { LocalizedMessage } from "../../../src/ui/texts/text.ts";
+} from "../../../src/ui/messages/format.ts";
+import type { LocalizedMessage } from "../../../src/ui/messages/text.ts";
 
 describe("UI messages", () => {
   it("follow the plural rules of their language", () => {

@@ -38,8 +38,8 @@ import {
   TUNNEL_OVERHEAD_BYTES,
   VXLAN_OVERHEAD_BYTES,
 } from "./limits.ts";
+import { type ClusterAddressAllocator, LocalAddresses } from "./local-addresses.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
-import { type ClusterAddressAllocator, LocalAddresses } from "./own-addresses.ts";
 import { createIpamDriver } from "./plugin/address-driver.ts";
 import { createNetworkDriver } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";

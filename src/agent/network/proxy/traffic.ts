@@ -23,7 +23,7 @@ import {
   ROUTING_THROTTLE_MAX_MS,
   SAVED_TABLE_FALLBACK_MS,
 } from "./limits.ts";
-import { ForwardingPathSelector, type TrafficPath } from "./path-choice.ts";
+import { ForwardingPathSelector, type TrafficPath } from "./path-selector.ts";
 import { PublishedPorts } from "./published-ports.ts";
 import { Relays } from "./relays.ts";
 import { type RoutingSnapshot, RoutingTableStore } from "./saved-table.ts";

@@ -5,7 +5,7 @@ import { CoordinateReporter, toAgentMember } from "../../../../src/agent/discove
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Coordinate } from "../../../../src/lib/util/network-coordinate.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
 const COORDINATE: Coordinate = {

@@ -9,7 +9,7 @@ import {
 } from "../../../../src/agent/discovery/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend, MethodName, MethodRequest } from "../../../../src/model/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
 const READ = {

@@ -8,7 +8,7 @@ import { type StreamContent, StreamFile } from "../../../../src/agent/tasks/proc
 import { RealGrowingFiles } from "../../../../src/lib/platform/growing-files.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 

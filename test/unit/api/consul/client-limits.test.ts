@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import { get, put, start } from "./started.ts";
 

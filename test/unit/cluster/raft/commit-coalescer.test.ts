@@ -4,7 +4,7 @@ import { CommitNoticeCoalescer } from "../../../../src/cluster/raft/commit-coale
 import type { RaftMessage } from "../../../../src/cluster/raft/core/index.ts";
 import { COMMIT_NOTICE_DELAY_MS } from "../../../../src/cluster/raft/limits.ts";
 import { asIndex, asNodeId, asTerm, type NodeId } from "../../../../src/lib/util/ids.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 const B = asNodeId("b");
 const term = asTerm(1);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Deadlines } from "../../../../src/cluster/rpc/index.ts";
 import { Heap, type HeapItem } from "../../../../src/lib/util/heap.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 describe("Deadlines", () => {
   it("fires each deadline once, in order and never early", () => {

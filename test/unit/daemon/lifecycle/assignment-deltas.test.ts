@@ -8,7 +8,7 @@ import type {
   SwarmChange,
 } from "../../../../src/model/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, PLACED, secret, task } from "../../server/state/swarm-fixture.ts";
 

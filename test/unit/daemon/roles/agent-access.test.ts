@@ -7,7 +7,7 @@ import {
 import { AgentTokenStore } from "../../../../src/daemon/roles/access/tokens.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 /** Creates a client agent's ACL resolver whose servers respond with the rules from `servers`. */

@@ -5,7 +5,7 @@ import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Later } from "../../../../src/lib/util/later.ts";
 import type { Backend, MethodResponse } from "../../../../src/model/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
 describe("ApiMetricsBackend", () => {

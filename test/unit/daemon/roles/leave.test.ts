@@ -6,7 +6,7 @@ import type { Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 const servers = (...names: readonly string[]): Configuration => ({
   servers: names.map((name) => ({

@@ -4,7 +4,7 @@ import { RateLimitedBackend } from "../../../../src/daemon/roles/rate-limit.ts";
 import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
 import { TokenBucket } from "../../../../src/lib/util/token-bucket.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
 function countTaken(bucket: TokenBucket, tries: number): number {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RecurringTask } from "../../../../src/lib/platform/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 /** Creates a recurring task whose runs the test completes manually. */
 function createTask() {

@@ -14,7 +14,7 @@ import {
 } from "../../../../src/lib/platform/telemetry/exporter.ts";
 import { packDatagrams } from "../../../../src/lib/platform/telemetry/statsd.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
 
 const NONE: TelemetryTargets = {

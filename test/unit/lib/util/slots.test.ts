@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { ConcurrencyLimiter } from "../../../../src/lib/util/slots.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 describe("Slots", () => {
   it("releases the slot after a failure", async () => {

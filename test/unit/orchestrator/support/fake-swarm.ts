@@ -24,7 +24,7 @@ import {
   type SwarmView,
   WatchSet,
 } from "../../../../src/server/state/index.ts";
-import { ManualClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { type Behaviour, FakeNode } from "./fake-node.ts";
 
 type Member = ReturnType<OrchestratorContext["members"]>[number];

@@ -11,7 +11,7 @@ import {
 import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
-import { ManualClock } from "../../../../support/hand-clock.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
 
 describe("Reconciler", () => {
   it("coalesces requests, verifies periodically, logs a failure once and stops when disposed", async () => {

@@ -11,11 +11,11 @@ import { SimProcess } from "../../../../sim/engine/process.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
 import { Scheduler } from "../../../../sim/engine/scheduler.ts";
 import { NO_FAULTS } from "../../../../sim/fault-profile.ts";
-import { SimDisk } from "../../../../sim/ports/disk.ts";
-import { FileImage, SimFiles } from "../../../../sim/ports/files.ts";
-import { Links } from "../../../../sim/ports/links.ts";
-import { NO_METRICS, simLog } from "../../../../sim/ports/log.ts";
-import { SimInternet } from "../../../../sim/ports/network.ts";
+import { SimDisk } from "../../../../sim/platform/disk.ts";
+import { FileImage, SimFiles } from "../../../../sim/platform/files.ts";
+import { Links } from "../../../../sim/platform/links.ts";
+import { NO_METRICS, simLog } from "../../../../sim/platform/log.ts";
+import { SimInternet } from "../../../../sim/platform/network.ts";
 
 const SIZE = 5;
 

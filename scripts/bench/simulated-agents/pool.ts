@@ -18,7 +18,7 @@ import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
 import { encodeSerf } from "../../../src/cluster/gossip/wire/serf.ts";
 import { parseAddress } from "../../../src/lib/platform/index.ts";
-import { retryRequest } from "./insist.ts";
+import { retryRequest } from "./retry.ts";
 
 const SERVER_PORT = 8301;
 /** Advertised protocol versions: memberlist 1 to 5 (current 2) and Serf 2 to 5 (current 4). */

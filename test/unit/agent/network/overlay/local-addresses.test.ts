@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LocalAddresses } from "../../../../../src/agent/network/overlay/own-addresses.ts";
+import { LocalAddresses } from "../../../../../src/agent/network/overlay/local-addresses.ts";
 import type { NodeNetworks } from "../../../../../src/model/index.ts";
-import { ManualClock } from "../../../../support/hand-clock.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
 
 describe("LocalAddresses", () => {
   const containers = [

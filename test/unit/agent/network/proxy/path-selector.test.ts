@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ForwardingPathSelector } from "../../../../../src/agent/network/proxy/path-choice.ts";
+import { ForwardingPathSelector } from "../../../../../src/agent/network/proxy/path-selector.ts";
 import { createRealPlatform, type Processes } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 

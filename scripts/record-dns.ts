@@ -1,6 +1,6 @@
 // Records a server's responses to the queries in test/unit/api/dns.
 //
-// Usage: node --import tsx scripts/dns-truth.ts PATH [GROUP …]
+// Usage: node --import tsx scripts/record-dns.ts PATH [GROUP …]
 //
 // Only Consul 1.8.7 may be recorded. Unless PATH ends in `consul`, the responses are only printed.
 import { writeFileSync } from "node:fs";
@@ -24,6 +24,9 @@ for (const group of GROUPS) {
   );
   const text = `{\n${lines.join(",\n")}\n}\n`;
   if (program.endsWith("/consul"))
-    writeFileSync(join(ROOT, "test", "dns", "facts", `${group.name}.json`), text);
+    writeFileSync(
+      join(ROOT, "test", "unit", "api", "dns", "recordings", `${group.name}.json`),
+      text,
+    );
   else process.stdout.write(text);
 }

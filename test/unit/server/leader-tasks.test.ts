@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/tasks.ts";
 import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 /** Runs one duty whose cleanup lasts until the test finishes it, and records what the duty does. */
 function createServer() {

@@ -6,8 +6,8 @@ import {
   SUSPECT_RESCHEDULE_CONFIRMATIONS,
   SUSPECT_RESCHEDULE_DELAY_MS,
 } from "../../../src/server/limits.ts";
-import { LostMemberDetector } from "../../../src/server/presumed-lost.ts";
-import { ManualClock } from "../../support/hand-clock.ts";
+import { LostMemberDetector } from "../../../src/server/lost-member-detector.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 const createMember = (name: string, status: Member["status"]): Member => ({
   ...{

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { SignJWT } from "jose";
 import { createAuthMethods } from "../../../src/server/auth-methods/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { authorizeAutoConfig } from "../../../src/server/endpoints/acl/introduce.ts";
+import { authorizeAutoConfig } from "../../../src/server/endpoints/acl/auto-config.ts";
 import { WRITE } from "./cluster.ts";
 
 const NOW = 1_800_000_000_000;

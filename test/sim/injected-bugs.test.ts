@@ -4,7 +4,7 @@ import type { RaftLog, RaftMessage, RaftStorage } from "../../src/cluster/raft/i
 import { asIndex } from "../../src/lib/util/ids.ts";
 import { type FaultProfile, NO_FAULTS } from "./fault-profile.ts";
 import { firstFailure } from "./first-failure.ts";
-import type { Tamper } from "./ports/raft-transport.ts";
+import type { Tamper } from "./platform/raft-transport.ts";
 import { RaftWorld, type RaftWorldOptions } from "./raft/raft-world.ts";
 
 /** An injected bug and the invariants that may detect it. Verifies that the checkers can fail. */

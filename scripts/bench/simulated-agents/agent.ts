@@ -14,7 +14,7 @@ import type { Platform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeDescription } from "../../../src/model/index.ts";
-import { retryRequest } from "./insist.ts";
+import { retryRequest } from "./retry.ts";
 
 export interface AgentOptions {
   readonly name: string;

@@ -8,7 +8,7 @@ import type { TestDnsResponse } from "./client.ts";
 import { type Answers, recordGroup } from "./recording.ts";
 import { GROUPS } from "./tables.ts";
 
-const FACTS = join(dirname(fileURLToPath(import.meta.url)), "facts");
+const RECORDINGS = join(dirname(fileURLToPath(import.meta.url)), "recordings");
 /** Queries with truncated responses, whose records are a random subset. */
 const LONG = /many\.service|wide\.service/;
 const SHORTENED = /^\w+ (web|q|q-ttl)\.(service|query)\.(dc1\.)?(example|alt)/i;
@@ -20,7 +20,7 @@ describe("DNS compatibility with recorded Consul 1.8.7 responses", () => {
   for (const group of GROUPS) {
     it(`matches Consul with the "${group.name}" configuration`, async () => {
       const recorded = JSON.parse(
-        readFileSync(join(FACTS, `${group.name}.json`), "utf8"),
+        readFileSync(join(RECORDINGS, `${group.name}.json`), "utf8"),
       ) as Answers;
       const answers = await recordGroup(PROGRAM, group, (question) => recorded[question] === null);
       const differences: string[] = [];

@@ -12,7 +12,7 @@ const outfile = join(
   "..",
   "node_modules",
   ".cache",
-  "kvorum-crowd.mjs",
+  "kvorum-simulated-agents.mjs",
 );
 const { outputFiles } = await build({
   entryPoints: [join(import.meta.dirname, "main.ts")],

@@ -36,12 +36,12 @@ low_ports="${KVORUM_ALLOW_PRIVILEGED_PORTS+yes}${CONSUL_ALLOW_PRIVILEGED_PORTS+y
 bind=""
 if [ -n "$bind_interface" ]; then
   bind="-bind={{ GetInterfaceIP \"$bind_interface\" }}"
-  echo "==> Servers and members use the address of interface '$bind_interface'"
+  echo "==> Using interface '$bind_interface' for cluster traffic"
 fi
 client=""
 if [ -n "$client_interface" ]; then
   client="-client={{ GetInterfaceIP \"$client_interface\" }}"
-  echo "==> Clients use the address of interface '$client_interface'"
+  echo "==> Using interface '$client_interface' for the client APIs"
 fi
 
 if [ -n "$local_config" ]; then
@@ -79,9 +79,9 @@ if [ "$(id -u)" = 0 ] && [ "${1:-}" = "$program" ] && [ -z "$as_started" ]; then
   gid="$(first "$KVORUM_GID" "$CONSUL_GID" "$(id -g kvorum 2>/dev/null)" "$uid")"
 fi
 if [ -n "$uid" ]; then
-  for folder in "$data_dir" "$config_dir"; do
-    if [ -d "$folder" ] && ! find "$folder" ! -user "$uid" -exec chown -h "$uid:$gid" {} + 2>/dev/null; then
-      echo "==> '$folder' cannot be given to user $uid and stays as it is" >&2
+  for directory in "$data_dir" "$config_dir"; do
+    if [ -d "$directory" ] && ! find "$directory" ! -user "$uid" -exec chown -h "$uid:$gid" {} + 2>/dev/null; then
+      echo "==> Failed to change the owner of '$directory' to user $uid; continuing" >&2
     fi
   done
   set -- setpriv "--reuid=$uid" "--regid=$gid" --clear-groups ${low_ports:+--inh-caps=+net_bind_service --ambient-caps=+net_bind_service} "$@"

@@ -65,25 +65,25 @@ export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[
     start(host, process.execPath, [...NODE_OPTIONS, PARTS, kind, host.address, server.address]);
 
   part(server, "serve");
-  const ways: BenchPath[] = [{ name: "directly", host: server.address }];
+  const paths: BenchPath[] = [{ name: "directly", host: server.address }];
   if (existsSync(HAPROXY)) {
     const file = join(folder, "haproxy.cfg");
     writeFileSync(file, haproxyConfig(proxy.address, server));
-    ways.push({
+    paths.push({
       name: "through HAProxy",
       host: proxy.address,
       between: start(proxy, HAPROXY, ["-db", "-f", file]),
     });
   } else console.error("HAProxy is not measured: it is not installed");
-  ways.push({
+  paths.push({
     name: "through the agent",
     host: agent.address,
     between: part(agent, "agent"),
-    baseline: ways[1],
+    baseline: paths[1],
   });
   if (missing !== undefined) {
-    console.error(`The kernel's path is not measured: it needs ${missing}`);
-    return ways;
+    console.error(`Skipping kernel forwarding, which requires ${missing}`);
+    return paths;
   }
 
   // By default only loopback connections reuse ports in TIME_WAIT, and a proxy would spend its time
@@ -100,11 +100,11 @@ export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[
     "the kernel has its rules",
     () => runOn(kernel, "iptables-save").match(/-j KVORUM-(PORT-|RETRY)/g)?.length === 3,
   );
-  const yardstick = { name: "through bare iptables rules", host: bare.address };
+  const baseline = { name: "through plain iptables rules", host: bare.address };
   return [
-    ...ways,
-    yardstick,
-    { name: "through the kernel's path", host: kernel.address, baseline: yardstick },
+    ...paths,
+    baseline,
+    { name: "through kernel forwarding", host: kernel.address, baseline },
   ];
 }
 

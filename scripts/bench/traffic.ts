@@ -24,7 +24,7 @@ const WARM_UP_SECONDS = 6;
 /** Measurements taken for each path, with their labels in the ratio rows. */
 const KINDS = [
   { kind: "kept", what: "requests", better: "more" },
-  { kind: "fresh", what: "requests with a connection each", better: "more" },
+  { kind: "fresh", what: "requests on new connections", better: "more" },
   { kind: "megabytes", what: "bytes", better: "more" },
   { kind: "latency", what: "latency", better: "less" },
 ] as const;
@@ -118,7 +118,7 @@ async function measure(
       figures?.add(0, `requests ${name}, 99th percentile`, "ms", "less", p99Ms);
       return perSecond;
     }),
-    fresh: await costs("requests with a connection each", "", () =>
+    fresh: await costs("requests on new connections", "", () =>
       measureConnectionRate(host, seconds),
     ),
     megabytes: await costs("megabytes", "MB", () => measureThroughput(host, seconds)),

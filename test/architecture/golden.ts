@@ -18,7 +18,8 @@ export function assertGoldenFile(path: string, text: string): void {
 }
 
 /** Separates the handwritten part of a document from the generated part. */
-const MARK = "<!-- From here on made from the source: UPDATE=1 npm test -- architecture -->\n";
+const MARK =
+  "<!-- The rest of this file is generated. Update it with: UPDATE=1 npm test -- architecture -->\n";
 
 /**
  * Asserts that the generated part of a document, below the marker, equals `text`. Supports UPDATE=1

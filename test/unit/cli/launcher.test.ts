@@ -91,6 +91,6 @@ describe("bin/kvorum", () => {
   it("fails when KVORUM_NODE is not an executable", () => {
     const { status, out } = start(program, { PATH: "/nowhere", KVORUM_NODE: "/no/such/node" });
     assert.equal(status, 127);
-    assert.equal(out, "kvorum: KVORUM_NODE is /no/such/node, which is no program\n");
+    assert.equal(out, "kvorum: KVORUM_NODE is /no/such/node, which is not executable\n");
   });
 });

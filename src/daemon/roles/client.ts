@@ -1,14 +1,12 @@
 import { Rpc } from "../../cluster/rpc/index.ts";
-import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend } from "./access/default-token.ts";
 import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
 import { saveRenewedIdentity } from "./auto-config.ts";
-import { type AgentComponents, startAgentComponents } from "./components.ts";
+import { startAgentComponents } from "./components.ts";
 import { loadAgentId, requestIdentity, runCertificateRenewal } from "./identity.ts";
 import { startJoins } from "./joins.ts";
 import { leavePools } from "./leave.ts";
@@ -17,10 +15,10 @@ import { ReloadableSettings } from "./live-settings.ts";
 import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
 import { toPoolAgent } from "./pool-agents.ts";
 import { openGossipPools } from "./pools.ts";
-import { reloadAgentConfig } from "./reload.ts";
 import { RemoteBackend } from "./remote-backend.ts";
+import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { ServerList } from "./server-list.ts";
-import { ShutdownController } from "./shutdown.ts";
+import type { ShutdownController } from "./shutdown.ts";
 
 /**
  * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests
@@ -30,11 +28,7 @@ import { ShutdownController } from "./shutdown.ts";
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;
   const logger = platform.log.logger.named("client");
-  const scope = new Scope((name, error) =>
-    logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
-  );
-  const stopping = new ShutdownController(scope, platform.log.logger);
-  stopping.listen(platform.signals, config);
+  const { scope, stopping } = createAgentScope(options, logger);
   try {
     const id = await loadAgentId(options, scope);
     stopping.checkpoint();
@@ -178,52 +172,14 @@ interface ClientDeps {
 function createRunningClient(
   options: NodeOptions,
   { id, pools, servers, backend, live, stopping, security, rpc }: ClientDeps,
-): RunningClient & { opened(components: AgentComponents): void } {
-  let components: AgentComponents | undefined;
-  return {
-    id,
-    name: options.config.nodeName,
-    datacenter: options.config.datacenter,
-    get config() {
-      return live.config;
-    },
+): RunningClient & AgentHandle {
+  const depart = (): Promise<void> => leavePools(pools);
+  return Object.assign(createAgentHandle(options, { id, live, security, stopping, depart }), {
     backend,
     ...createAgentTokenBackend(options.config, backend),
     callers: buildCallerPolicy(options, backend),
     pools,
     knownServers: () => servers.size,
-    get identity() {
-      return security.identity;
-    },
-    identify: (identity) => security.identify(identity),
     requestIdentity: () => requestIdentity(rpc, servers),
-    get httpAddresses() {
-      return components?.http?.addresses ?? [];
-    },
-    get dnsAddresses() {
-      return components?.dns?.addresses ?? [];
-    },
-    get http() {
-      return components?.http;
-    },
-    get local() {
-      return components?.local;
-    },
-    get access() {
-      return components?.access;
-    },
-    opened(opened) {
-      components = opened;
-    },
-    leave: async () => {
-      await options.beforeStop?.("leave");
-      await leavePools(pools);
-      stopping.begin("left");
-    },
-    reload: coalesceRuns(() =>
-      reloadAgentConfig(options, { live, security, interfaces: components }),
-    ),
-    stopped: stopping.stopped,
-    [Symbol.asyncDispose]: () => stopping.stop("asked"),
-  };
+  });
 }

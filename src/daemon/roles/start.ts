@@ -3,9 +3,8 @@ import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts"
 import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { Rpc } from "../../cluster/rpc/index.ts";
 import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
-import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { Scope } from "../../lib/util/scope.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import { createServer, type Server, type ServerSettings, StateHub } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -19,7 +18,7 @@ import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./a
 import { AutoConfigServer } from "./auto-config-server.ts";
 import { serveCertificateRequests } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
-import { type AgentComponents, startAgentComponents } from "./components.ts";
+import { startAgentComponents } from "./components.ts";
 import { Datacenters } from "./datacenters.ts";
 import { openNodeStorage } from "./disk.ts";
 import { startJoins } from "./joins.ts";
@@ -37,10 +36,10 @@ import { openGossipPools } from "./pools.ts";
 import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
-import { reloadAgentConfig } from "./reload.ts";
+import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { createServerPools } from "./server-pools.ts";
 import { buildServerSettings } from "./server-settings.ts";
-import { ShutdownController } from "./shutdown.ts";
+import type { ShutdownController } from "./shutdown.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /**
@@ -71,11 +70,7 @@ export async function startAgent(options: NodeOptions): Promise<RunningNode | Ru
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { config, platform, encryption } = options;
   const logger = platform.log.logger;
-  const scope = new Scope((name, error) =>
-    logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
-  );
-  const stopping = new ShutdownController(scope, logger);
-  stopping.listen(platform.signals, config);
+  const { scope, stopping } = createAgentScope(options, logger);
   try {
     const storage = scope.use(
       await (options.openStorage ?? openNodeStorage)({
@@ -381,8 +376,7 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
   }
 }
 
-interface AssembledNode extends RunningNode {
-  opened(interfaces: AgentComponents): void;
+interface AssembledNode extends RunningNode, AgentHandle {
   /** Leaves the cluster without stopping the agent. */
   depart(): Promise<void>;
 }
@@ -393,27 +387,19 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
   const logger = platform.log.logger.named("server");
   const live = new ReloadableSettings(config, platform, rpc);
   const backend = live.withRateLimit(server.backend);
-  let interfaces: AgentComponents | undefined;
   const own = createAgentTokenBackend(config, backend);
   const depart = (): Promise<void> =>
     leaveAsServer({
-      ...{
-        raft,
-        backend: withToken(server.backend, () => own.tokens.forAgent),
-        pools,
-        clock: platform.clock,
-        logger,
-      },
+      raft,
+      backend: withToken(server.backend, () => own.tokens.forAgent),
+      pools,
+      clock: platform.clock,
+      logger,
       handOver: () => server.handOver(),
       drainMs: config.leaveDrainTimeMs,
     });
-  return {
-    id: storage.id,
-    name: config.nodeName,
-    datacenter: config.datacenter,
-    get config() {
-      return live.config;
-    },
+  const handle = createAgentHandle(options, { id: storage.id, live, security, stopping, depart });
+  return Object.assign(handle, {
     backend,
     ...own,
     callers: buildCallerPolicy(options, backend, hub.state),
@@ -421,37 +407,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
     raft,
     state: hub.state,
     rpcAddress: rpc.address,
-    get httpAddresses() {
-      return interfaces?.http?.addresses ?? [];
-    },
-    get dnsAddresses() {
-      return interfaces?.dns?.addresses ?? [];
-    },
-    get http() {
-      return interfaces?.http;
-    },
-    get local() {
-      return interfaces?.local;
-    },
-    get access() {
-      return interfaces?.access;
-    },
-    opened(opened) {
-      interfaces = opened;
-    },
-    get identity() {
-      return security.identity;
-    },
-    identify: (identity) => security.identify(identity),
     members: () => server.members(),
     depart,
-    leave: async () => {
-      await options.beforeStop?.("leave");
-      await depart();
-      stopping.begin("left");
-    },
-    reload: coalesceRuns(() => reloadAgentConfig(options, { live, security, interfaces })),
-    stopped: stopping.stopped,
-    [Symbol.asyncDispose]: () => stopping.stop("asked"),
-  };
+  });
 }

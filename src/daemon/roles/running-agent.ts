@@ -1,0 +1,91 @@
+// The startup steps and the agent handle that servers and clients have in common.
+import type { Logger } from "../../lib/platform/index.ts";
+import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
+import { Scope } from "../../lib/util/scope.ts";
+import type { AgentSecurity } from "./agent-security.ts";
+import type { AgentComponents } from "./components.ts";
+import type { ReloadableSettings } from "./live-settings.ts";
+import type { NodeOptions, RunningAgent } from "./options.ts";
+import { reloadAgentConfig } from "./reload.ts";
+import { ShutdownController } from "./shutdown.ts";
+
+/** Creates the scope that owns an agent's resources, and the controller that closes it. */
+export function createAgentScope(
+  { config, platform }: NodeOptions,
+  logger: Logger,
+): { readonly scope: Scope; readonly stopping: ShutdownController } {
+  const scope = new Scope((name, error) =>
+    logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+  );
+  const stopping = new ShutdownController(scope, platform.log.logger);
+  stopping.listen(platform.signals, config);
+  return { scope, stopping };
+}
+
+interface AgentHandleDeps {
+  readonly id: NodeId;
+  readonly live: ReloadableSettings;
+  readonly security: AgentSecurity;
+  readonly stopping: ShutdownController;
+  /** Leaves the cluster without stopping the agent. */
+  readonly depart: () => Promise<void>;
+}
+
+export interface AgentHandle
+  extends Omit<RunningAgent, "backend" | "ownBackend" | "tokens" | "callers" | "pools"> {
+  /** Attaches the HTTP, DNS and discovery components once they have started. */
+  opened(components: AgentComponents): void;
+}
+
+/**
+ * Creates the members of a running agent that do not depend on its role. Extend the result with
+ * `Object.assign`, because spreading it would evaluate its getters.
+ */
+export function createAgentHandle(
+  options: NodeOptions,
+  { id, live, security, stopping, depart }: AgentHandleDeps,
+): AgentHandle {
+  let components: AgentComponents | undefined;
+  return {
+    id,
+    name: options.config.nodeName,
+    datacenter: options.config.datacenter,
+    get config() {
+      return live.config;
+    },
+    get identity() {
+      return security.identity;
+    },
+    identify: (identity) => security.identify(identity),
+    get httpAddresses() {
+      return components?.http?.addresses ?? [];
+    },
+    get dnsAddresses() {
+      return components?.dns?.addresses ?? [];
+    },
+    get http() {
+      return components?.http;
+    },
+    get local() {
+      return components?.local;
+    },
+    get access() {
+      return components?.access;
+    },
+    opened(opened) {
+      components = opened;
+    },
+    leave: async () => {
+      await options.beforeStop?.("leave");
+      await depart();
+      stopping.begin("left");
+    },
+    reload: coalesceRuns(() =>
+      reloadAgentConfig(options, { live, security, interfaces: components }),
+    ),
+    stopped: stopping.stopped,
+    [Symbol.asyncDispose]: () => stopping.stop("asked"),
+  };
+}

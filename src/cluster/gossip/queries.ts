@@ -6,11 +6,53 @@ import {
   OPEN_QUERIES_MAX,
   QUERY_BYTES_MAX,
   QUERY_RESPONSE_MAX_BYTES,
+  QUERY_RESPONSES_MAX,
   RELAY_FACTOR_MAX,
 } from "./limits.ts";
-import { QueryResponseStream } from "./query-run.ts";
-import type { QueryOptions } from "./types.ts";
+import type { PoolQueryResponse, QueryOptions, RunningQuery } from "./types.ts";
 import { encodeFilter, encodeSerf } from "./wire/serf.ts";
+
+/** A single-use stream of a query's responses. Ends at the deadline or on disposal. */
+class QueryResponseStream implements RunningQuery {
+  readonly timeoutMs: number;
+  readonly #onDispose: () => void;
+  readonly #waiting: PoolQueryResponse[] = [];
+  #wake: (() => void) | undefined;
+  #ended = false;
+
+  constructor(timeoutMs: number, onDispose: () => void) {
+    this.timeoutMs = timeoutMs;
+    this.#onDispose = onDispose;
+  }
+
+  push(response: PoolQueryResponse): void {
+    if (this.#ended || this.#waiting.length >= QUERY_RESPONSES_MAX) return;
+    this.#waiting.push(response);
+    this.#wake?.();
+  }
+
+  end(): void {
+    this.#ended = true;
+    this.#wake?.();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<PoolQueryResponse, void, undefined> {
+    for (;;) {
+      const response = this.#waiting.shift();
+      if (response !== undefined) yield response;
+      else if (this.#ended) return;
+      else
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#onDispose();
+    this.end();
+  }
+}
 
 /** Query IDs are random 31-bit integers. */
 const ID_LIMIT = 2 ** 31;

@@ -22,7 +22,6 @@ import {
   TICK_MS,
   TRANSFER_TIMEOUT_TICKS,
 } from "./limits.ts";
-import { Listeners } from "./listeners.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
 import type { LeadershipView, RaftNode, RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
@@ -34,6 +33,20 @@ import { type ElapsedTicks, Ticker } from "./ticker.ts";
 import type { Trace } from "./tracer.ts";
 import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
 import { IndexWaiters } from "./waiters.ts";
+
+/** A set of listeners, each registered until disposed. */
+class Listeners<T> {
+  readonly #listeners = new Set<(value: T) => void>();
+
+  add(listener: (value: T) => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
+  emit(value: T): void {
+    for (const listener of this.#listeners) listener(value);
+  }
+}
 
 /**
  * Implements `RaftNode`: batches proposals and reads, drives the ticker and notifies listeners.

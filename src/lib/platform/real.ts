@@ -18,7 +18,14 @@ import type {
   Profiler,
   WebClient,
 } from "./host-interfaces.ts";
-import type { LogLevel, LoopLag, MetricsView, Platform, Signals } from "./interfaces.ts";
+import type {
+  LogLevel,
+  LoopLag,
+  MetricsView,
+  Platform,
+  Signals,
+  StopSignal,
+} from "./interfaces.ts";
 import { RealLogHub } from "./log.ts";
 import { formatLogJson, formatLogLine } from "./log-format.ts";
 import { LoopLagProbe } from "./loop-lag.ts";
@@ -31,9 +38,23 @@ import { RealProcesses } from "./processes.ts";
 import { RealProfiler } from "./profiler.ts";
 import { SystemRandom } from "./random.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
-import { processSignals } from "./signals.ts";
 import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
 import { RealWebClient } from "./web-client.ts";
+
+const STOP_SIGNALS: readonly StopSignal[] = ["SIGINT", "SIGTERM", "SIGHUP"];
+
+/** This process's signals. Default handling is restored when the last listener is removed. */
+const processSignals: Signals = {
+  onSignal(listener) {
+    const handlers = STOP_SIGNALS.map((signal) => ({ signal, run: () => listener(signal) }));
+    for (const { signal, run } of handlers) process.on(signal, run);
+    return {
+      [Symbol.dispose]() {
+        for (const { signal, run } of handlers) process.off(signal, run);
+      },
+    };
+  },
+};
 
 export interface RealPlatformOptions {
   readonly log: {

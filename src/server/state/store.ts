@@ -12,7 +12,6 @@ import {
   type TableCommandType,
 } from "./commands.ts";
 import type { StateEvent } from "./events.ts";
-import { hashChunks } from "./hash.ts";
 import { type Indexed, indexed } from "./indexed.ts";
 import { RESTORE_ROWS_PER_TICK } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
@@ -334,4 +333,21 @@ function getCommandDefinition<T extends TableCommandType>(
 /** Returns true for a rejection or a transaction with errors, whose changes must be rolled back. */
 function isFailure(result: CommandResults[CommandType]): boolean {
   return "errors" in result ? result.errors.length > 0 : result.kind === "refused";
+}
+
+/**
+ * Returns a 64-bit hex hash made of two differently seeded 32-bit FNV-1a-style hashes. Not
+ * cryptographic.
+ */
+function hashChunks(chunks: Iterable<Uint8Array>): string {
+  let a = 0x811c9dc5;
+  let b = 0x9747b28c;
+  for (const chunk of chunks) {
+    for (const byte of chunk) {
+      a = Math.imul(a ^ byte, 0x01000193);
+      b = Math.imul(b ^ byte, 0x85ebca6b);
+      b ^= b >>> 13;
+    }
+  }
+  return [a, b].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
 }

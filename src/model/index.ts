@@ -86,5 +86,7 @@ export { isProcessImage } from "./workload/process-image.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./workload/process-options.ts";
 export type * from "./workload/routing.ts";
 export * from "./workload/rows.ts";
+export { applyRequestSchema } from "./workload/schemas/objects.ts";
+export { serviceSpecSchema } from "./workload/schemas/service.ts";
 export type * from "./workload/spec.ts";
 export type * from "./workload/traffic.ts";

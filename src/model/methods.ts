@@ -73,6 +73,7 @@ import {
 } from "./schemas.ts";
 import type { Session } from "./session.ts";
 import type { TxnResponse } from "./txn.ts";
+import type { ApplyResult, NamespaceContents } from "./workload/apply.ts";
 import type {
   Assignments,
   EngineRequest,
@@ -83,8 +84,10 @@ import type {
   NodeNetworks,
   NodeReport,
 } from "./workload/calls.ts";
+import type { ControlResult } from "./workload/control.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
 import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
+import { applyRequestSchema } from "./workload/schemas/objects.ts";
 import type { TrafficChanges } from "./workload/traffic.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
@@ -372,6 +375,13 @@ export const RPC_METHODS = {
    * `permission-denied` if the token does not exist.
    */
   "Acl.Resolve": defineReadMethod({ datacenter: text }, returns<TokenGrants>()),
+
+  /** Creates, updates and removes workload objects in one transaction. */
+  "Workload.Apply": defineWriteMethod(
+    { apply: applyRequestSchema },
+    returns<ControlResult<ApplyResult>>(),
+  ),
+  "Workload.List": defineReadMethod({ namespace: text }, returns<NamespaceContents>()),
 
   /**
    * Handles a cluster-level Docker Engine API request. Request errors are returned in the response.

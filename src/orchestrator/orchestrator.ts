@@ -6,7 +6,7 @@ import { NodeAdmissionQueue } from "./admissions.ts";
 import { NetworkAttachmentManager } from "./attachments.ts";
 import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
-import { createSwarmRequestHandler } from "./control/index.ts";
+import { createSwarmRequestHandler, handleApply } from "./control/index.ts";
 import { Controllers } from "./controllers.ts";
 import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
@@ -68,6 +68,9 @@ export function createOrchestrator(
       request.method === "GET"
         ? handle(request, checkHost)
         : requests.run(() => handle(request, checkHost)),
+    ),
+    apply: onceReady((request, checkHost) =>
+      requests.run(() => handleApply(context, request, checkHost)),
     ),
     // A leader that is still catching up would treat unapplied tasks as deleted and drop their
     // reports.

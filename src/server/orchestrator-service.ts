@@ -1,6 +1,9 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
+  ApplyRequest,
+  ApplyResult,
+  ControlResult,
   EngineRequest,
   EngineResponse,
   NodeAdmissionRequest,
@@ -29,6 +32,7 @@ export interface OrchestratorService {
   start(term: Scope): void | Promise<void>;
   /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
   request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
+  apply(request: ApplyRequest, checkHost?: () => void): Promise<ControlResult<ApplyResult>>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
   admit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult>;
   /**

@@ -48,3 +48,17 @@ export function matchesSelector(selector: LabelSelector, labels: Labels): boolea
     }
   });
 }
+
+/** Returns the task spec with `change` applied to each of its containers. */
+export function mapTaskContainers(
+  spec: TaskSpec,
+  change: (container: ContainerSpec) => ContainerSpec,
+): TaskSpec {
+  const { ContainerSpec: main, InitContainers: init, Sidecars: sidecars } = spec;
+  return {
+    ...spec,
+    ...(main && { ContainerSpec: change(main) }),
+    ...(init && { InitContainers: init.map(change) }),
+    ...(sidecars && { Sidecars: sidecars.map(change) }),
+  };
+}

@@ -21,3 +21,12 @@ export function parseMtuOption(options: Labels): number | "invalid" | undefined 
   if (mtu === 0) return undefined;
   return mtu >= MTU_RANGE.min && mtu <= MTU_RANGE.max ? mtu : "invalid";
 }
+
+/** Reports whether a network is the placeholder for a built-in network of each engine. */
+export function isPredefinedNetwork({
+  spec,
+}: {
+  readonly spec: { readonly Labels: Labels };
+}): boolean {
+  return spec.Labels["com.docker.swarm.predefined"] === "true";
+}

@@ -95,7 +95,7 @@ export interface ContainerSpec extends ContainerOptions {
   readonly Dir?: string;
   readonly User?: string;
   readonly Groups?: readonly string[];
-  readonly Privileges?: unknown;
+  readonly Privileges?: Privileges;
   readonly OomScoreAdj?: number;
   readonly Init?: boolean;
   readonly StopSignal?: string;
@@ -125,6 +125,28 @@ export interface ContainerSpec extends ContainerOptions {
   }[];
   /** Registry credentials from `X-Registry-Auth`. The API never returns them. */
   readonly PullOptions?: { readonly RegistryAuth: string };
+}
+
+export interface Privileges {
+  readonly CredentialSpec?: {
+    readonly Config: string;
+    readonly File: string;
+    readonly Registry: string;
+  } | null;
+  readonly SELinuxContext?: {
+    readonly Disable?: boolean;
+    readonly User?: string;
+    readonly Role?: string;
+    readonly Type?: string;
+    readonly Level?: string;
+  } | null;
+  /** `Profile` is base64-encoded JSON, for the mode `custom`. */
+  readonly Seccomp?: {
+    readonly Mode?: "default" | "unconfined" | "custom";
+    readonly Profile?: string;
+  };
+  readonly AppArmor?: { readonly Mode?: "default" | "disabled" };
+  readonly NoNewPrivileges?: boolean;
 }
 
 export interface Healthcheck {

@@ -1,13 +1,12 @@
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { EngineRequest, EngineResponse, SwarmChange } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { badRequest } from "./errors.ts";
-import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_WARNINGS } from "./limits.ts";
-import { checkMetadataSize } from "./metadata-size.ts";
 import type { TaskCounts } from "./services/task-counts.ts";
 import { decodeGoJson, type GoSchema } from "./shapes/go-schema.ts";
+import type { Transaction } from "./transaction.ts";
 
 /** Reports the status of published ports on nodes. */
 export interface NodePorts {
@@ -24,11 +23,8 @@ export interface SwarmRequestContext {
   /** Snapshot of all objects at the start of the request. */
   readonly view: SwarmView;
   readonly request: EngineRequest;
-  /**
-   * Throws `permission-denied` unless the caller has the `host` ACL rule. Undefined if ACLs are
-   * disabled.
-   */
-  readonly checkHost?: (() => void) | undefined;
+  /** Collects the changes, which are written when the handler returns. */
+  readonly tx: Transaction;
   readonly ports: NodePorts;
   readonly query: URLSearchParams;
   readonly taskCounts: TaskCounts;
@@ -39,25 +35,6 @@ export interface SwarmRequestContext {
 export type SwarmRouteHandler = (
   call: SwarmRequestContext,
 ) => EngineResponse | Promise<EngineResponse>;
-
-/**
- * Signals that a concurrent write changed the state that a request read. The request must be
- * retried.
- */
-export class StaleViewError extends Error {
-  override readonly name = "StaleViewError";
-}
-
-/** Writes all changes atomically. Throws `StaleViewError` or `permission-denied`. */
-export async function commitChanges(
-  { context, view, checkHost }: SwarmRequestContext,
-  ...changes: readonly SwarmChange[]
-): Promise<void> {
-  for (const change of changes) checkMetadataSize(view, change);
-  if (changes.some((change) => grantsHostPrivileges(view, change))) checkHost?.();
-  const { conflicts } = await context.write(changes, { whole: true });
-  if (conflicts.length > 0) throw new StaleViewError(conflicts.map(({ why }) => why).join());
-}
 
 /** Decodes the request body with Go's JSON semantics. */
 export function decodeRequestBody<T>(call: SwarmRequestContext, schema: GoSchema<T>): T {

@@ -2,7 +2,8 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.t
 import { JsonSyntaxError, parseWholeJson } from "../../lib/util/json-parse.ts";
 import type { Labels } from "../../model/index.ts";
 import type { SwarmRequestContext } from "./call.ts";
-import { badRequest, SwarmApiError } from "./errors.ts";
+import { SwarmApiError } from "./engine-errors.ts";
+import { badRequest } from "./errors.ts";
 
 /**
  * The parsed `?filters=` parameter: accepted values by filter name. A missing filter matches

@@ -1,17 +1,11 @@
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest } from "../../model/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
-import {
-  buildResponse,
-  type NodePorts,
-  StaleViewError,
-  type SwarmRequestContext,
-  type SwarmRouteHandler,
-} from "./call.ts";
-import { internalError, notFound, outOfSequenceError, SwarmApiError } from "./errors.ts";
+import type { NodePorts, SwarmRouteHandler } from "./call.ts";
+import { internalError, toRejectionResponse } from "./engine-errors.ts";
+import { notFound } from "./errors.ts";
 import { createSecretConfigHandlers } from "./files.ts";
-import { MAX_ATTEMPTS } from "./limits.ts";
-import { createNetwork } from "./networks/create.ts";
 import { inspectNetwork, listNetworks, pruneNetworks, removeNetwork } from "./networks/read.ts";
+import { createNetwork } from "./networks/request.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, startRebalance } from "./rebalance.ts";
 import { restrictSwarm } from "./restriction.ts";
@@ -23,6 +17,7 @@ import { updateService } from "./services/update.ts";
 import { listVersions, promoteServiceUpdate } from "./services/versions.ts";
 import { getClusterInfo, getUnlockKey, inspectSwarm, updateSwarm } from "./swarm.ts";
 import { inspectTask, listTasks } from "./tasks.ts";
+import { runTransaction } from "./transaction.ts";
 import { handleExplainRequest } from "./why.ts";
 
 const ALL_OPEN: NodePorts = { getPortError: () => "" };
@@ -83,29 +78,15 @@ export function createSwarmRequestHandler(
   const shared = { context, ports, taskCounts: new TaskCounts() };
   return async (request, checkHost) => {
     try {
-      return await handleWithRetry({ ...shared, checkHost }, request);
+      const { handler, id } = findHandler(request);
+      const query = new URLSearchParams(request.query);
+      return await runTransaction(context, { checkHost }, (tx) =>
+        handler({ ...shared, tx, view: tx.base, request, query, id }),
+      );
     } catch (error) {
-      if (error instanceof SwarmApiError)
-        return buildResponse(error.status, { message: error.message });
-      throw error;
+      return toRejectionResponse(error);
     }
   };
-}
-
-async function handleWithRetry(
-  shared: Pick<SwarmRequestContext, "context" | "ports" | "taskCounts" | "checkHost">,
-  request: EngineRequest,
-): Promise<EngineResponse> {
-  const { handler, id } = findHandler(request);
-  const query = new URLSearchParams(request.query);
-  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    try {
-      return await handler({ ...shared, view: shared.context.view(), request, query, id });
-    } catch (error) {
-      if (!(error instanceof StaleViewError)) throw error;
-    }
-  }
-  throw outOfSequenceError();
 }
 
 function findHandler({ method, path }: EngineRequest): {

@@ -1,49 +1,103 @@
-import { isProcessImage, type ServiceSpec, type SwarmChange } from "../../model/index.ts";
+import {
+  type ContainerSpec,
+  isProcessImage,
+  listContainers,
+  type Mount,
+  type Privileges,
+  type ServiceSpec,
+  type SwarmChange,
+  type VolumeSpec,
+} from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-
-type Mount = NonNullable<
-  NonNullable<ServiceSpec["TaskTemplate"]["ContainerSpec"]>["Mounts"]
->[number];
 
 /**
  * Returns whether a change grants privileges on a node's host, and so requires the `host` ACL rule.
  * It inspects the row about to be stored, so the encoding of the request cannot affect the result.
+ * `base` and `view` are the states before and after the request.
  */
-export function grantsHostPrivileges(view: SwarmView, change: SwarmChange): boolean {
+export function grantsHostPrivileges(
+  states: { readonly base: SwarmView; readonly view: SwarmView },
+  change: SwarmChange,
+): boolean {
   if (!("put" in change)) return false;
-  if (change.table === "services") return usesHost(view, change.put.spec);
-  // Promotion to manager grants host access, because a manager holds the CA key and can schedule
-  // any task.
-  if (change.table === "nodes")
-    return (
-      change.put.spec.Role === "manager" && view.nodes.get(change.put.id)?.spec.Role !== "manager"
-    );
-  if (change.table === "clusters")
-    return view.cluster?.restricted === true && change.put.restricted !== true;
-  return false;
+  const { base } = states;
+  switch (change.table) {
+    case "services":
+      return usesHost(states.view, change.put.spec);
+    case "volumes":
+      return change.put.removing !== true && exposesHostPath(change.put.spec.Driver);
+    // A manager holds the CA key and can schedule any task.
+    case "nodes":
+      return (
+        change.put.spec.Role === "manager" && base.nodes.get(change.put.id)?.spec.Role !== "manager"
+      );
+    case "clusters":
+      return base.cluster?.restricted === true && change.put.restricted !== true;
+    default:
+      return false;
+  }
 }
 
-function usesHost({ networks }: SwarmView, { TaskTemplate, Networks = [] }: ServiceSpec): boolean {
-  const { Image = "", CapabilityAdd = [], Mounts = [] } = TaskTemplate.ContainerSpec ?? {};
-  const attachments = [...(TaskTemplate.Networks ?? []), ...Networks];
-  const onHostNetwork = attachments.some(
-    ({ Target = "" }) => networks.get(Target)?.spec.Driver === "host",
+/** Returns whether the tasks of a service have privileges on their node's host. */
+export function usesHost(
+  view: SwarmView,
+  { TaskTemplate: task, Networks = [] }: ServiceSpec,
+): boolean {
+  const onHostNetwork = [...(task.Networks ?? []), ...Networks].some(
+    ({ Target = "" }) => view.networks.get(Target)?.spec.Driver === "host",
+  );
+  const usesHostVolume = (task.Volumes ?? []).some(
+    ({ Persistent }) => Persistent !== undefined && hasHostVolume(view, Persistent.Name),
   );
   return (
-    isProcessImage(Image) ||
-    CapabilityAdd.length > 0 ||
-    Mounts.some(mountsHostPath) ||
-    onHostNetwork
+    onHostNetwork ||
+    usesHostVolume ||
+    task.PidMode === "host" ||
+    task.IpcMode === "host" ||
+    listContainers(task).some(isPrivilegedContainer)
   );
 }
 
-/**
- * Returns whether a mount can expose a host path. A mount without a type is a bind mount, and a
- * volume's `device` option can name any host directory.
- */
-function mountsHostPath({ Type, VolumeOptions }: Mount): boolean {
-  if (Type !== "volume" && Type !== "tmpfs") return true;
-  return Object.keys(VolumeOptions?.DriverConfig?.Options ?? {}).some(
-    (name) => name.toLowerCase() === "device",
+function isPrivilegedContainer(container: ContainerSpec): boolean {
+  const { Image = "", CapabilityAdd = [], Devices = [], Mounts = [] } = container;
+  return (
+    isProcessImage(Image) ||
+    container.Privileged === true ||
+    CapabilityAdd.length > 0 ||
+    Devices.length > 0 ||
+    weakensConfinement(container.Privileges ?? {}) ||
+    Mounts.some(mountsHostPath)
   );
+}
+
+/** A custom seccomp profile or SELinux type can allow everything, so both count as unconfined. */
+function weakensConfinement({ Seccomp, AppArmor, SELinuxContext }: Privileges): boolean {
+  return (
+    (Seccomp?.Mode ?? "default") !== "default" ||
+    AppArmor?.Mode === "disabled" ||
+    SELinuxContext?.Disable === true ||
+    (SELinuxContext?.Type ?? "") !== ""
+  );
+}
+
+/** A mount without a type is a bind mount. */
+function mountsHostPath({ Type = "bind", VolumeOptions }: Mount): boolean {
+  return (
+    !["volume", "tmpfs", "task"].includes(Type) || exposesHostPath(VolumeOptions?.DriverConfig)
+  );
+}
+
+/** Checks the volume with this name and its per-slot variants. */
+function hasHostVolume({ volumes }: SwarmView, name: string): boolean {
+  const wanted = name.toLowerCase();
+  return [...volumes.entries()].some(
+    ([, { spec }]) =>
+      [spec.Name, spec.Name.replace(/-\d+$/, "")].some((one) => one.toLowerCase() === wanted) &&
+      exposesHostPath(spec.Driver),
+  );
+}
+
+/** A volume's `device` option can name any host directory. */
+function exposesHostPath(driver: VolumeSpec["Driver"]): boolean {
+  return Object.keys(driver?.Options ?? {}).some((name) => name.toLowerCase() === "device");
 }

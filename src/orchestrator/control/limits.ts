@@ -36,3 +36,5 @@ export const LIST_CHUNK_ROWS = 16;
  * in the cluster row.
  */
 export const MAX_RETAINED_BINDINGS = 1_000;
+/** Maximum number of objects in one apply request, which is validated without yielding. */
+export const MAX_APPLY_OBJECTS = 1_000;

@@ -15,7 +15,7 @@ export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
   const { id, spec } = change.put;
   const stored = change.table === "clusters" ? view.cluster : view[change.table].get(id);
   if (deepEqual(stored?.spec, spec)) return;
-  const size = Buffer.byteLength(writeJson({ ...spec, Data: "" } as never));
+  const size = Buffer.byteLength(writeJson({ ...spec, Data: "", Entries: {} } as never));
   if (size > MAX_SPEC_BYTES)
     throw badRequest(
       `labels and options take ${size} bytes, but at most ${MAX_SPEC_BYTES} are allowed`,

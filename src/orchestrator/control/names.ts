@@ -1,5 +1,5 @@
 import type { Random } from "../../lib/platform/index.ts";
-import { invalidArgumentError } from "./errors.ts";
+import { invalidSpecError } from "./errors.ts";
 
 const DNS = /^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$/;
 const FILE = /^[a-zA-Z0-9]+(?:[a-zA-Z0-9-_.]*[a-zA-Z0-9])?$/;
@@ -10,17 +10,16 @@ const MAX_FILE = 64;
  * Checks that a service or network name is a valid DNS label. Throws SwarmKit's error otherwise.
  */
 export function checkDnsName(name: string): void {
-  if (name === "") throw invalidArgumentError("meta: name must be provided");
-  if (!DNS.test(name)) throw invalidArgumentError("name must be valid as a DNS name component");
-  if (name.length > MAX_DNS)
-    throw invalidArgumentError(`name must be ${MAX_DNS} characters or fewer`);
+  if (name === "") throw invalidSpecError("meta: name must be provided");
+  if (!DNS.test(name)) throw invalidSpecError("name must be valid as a DNS name component");
+  if (name.length > MAX_DNS) throw invalidSpecError(`name must be ${MAX_DNS} characters or fewer`);
 }
 
 /** Validates a secret or config name, which may contain dots. */
 export function validateSecretOrConfigName(name: string): void {
-  if (name === "") throw invalidArgumentError("name must be provided");
+  if (name === "") throw invalidSpecError("name must be provided");
   if (name.length > MAX_FILE || !FILE.test(name)) {
-    throw invalidArgumentError(
+    throw invalidSpecError(
       `invalid name, only ${MAX_FILE} [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]`,
     );
   }

@@ -1,19 +1,14 @@
-import {
-  listMissingCapabilities,
-  type NodeRow,
-  type NodeSpec,
-  type SwarmChange,
-} from "../../model/index.ts";
+import { listMissingCapabilities, type NodeRow, type NodeSpec } from "../../model/index.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
 import {
   buildResponse,
-  commitChanges,
   decodeRequestBody,
   EMPTY_OK_RESPONSE,
   type SwarmRequestContext,
   type SwarmRouteHandler,
 } from "./call.ts";
-import { badRequest, internalError, outOfSequenceError, rpcError } from "./errors.ts";
+import { internalError } from "./engine-errors.ts";
+import { badRequest, outOfSequenceError, preconditionError } from "./errors.ts";
 import {
   type Filters,
   hasLabels,
@@ -94,7 +89,7 @@ export const inspectNode: SwarmRouteHandler = async (call) =>
   );
 
 /** `POST /nodes/{id}/update` */
-export const updateNode: SwarmRouteHandler = async (call) => {
+export const updateNode: SwarmRouteHandler = (call) => {
   const input = decodeRequestBody(call, nodeSpec);
   const version = parseVersionParam(call, "node");
   const spec: NodeSpec = {
@@ -106,15 +101,11 @@ export const updateNode: SwarmRouteHandler = async (call) => {
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(call, node);
   if (version <= (node.changedOn ?? 0) || version < node.createIndex || version > node.modifyIndex)
     throw outOfSequenceError();
-  await commitChanges(call, {
-    table: "nodes",
-    seen: node.modifyIndex,
-    put: { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex },
-  });
+  call.tx.put("nodes", { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex });
   // A demoted manager normally removes itself from Raft. If it is down, remove it here, or it would
   // count toward the quorum forever.
   if (node.spec.Role === "manager" && spec.Role === "worker" && node.status.state === "down")
-    await call.context.removeServer(node.agentId);
+    call.tx.afterCommit(() => call.context.removeServer(node.agentId));
   return EMPTY_OK_RESPONSE;
 };
 
@@ -132,35 +123,30 @@ function parseEnum<W extends string>(
 function checkDemotion({ context, view }: SwarmRequestContext, node: NodeRow): void {
   const managers = listRows(view.nodes).filter(({ spec }) => spec.Role === "manager");
   if (managers.length <= 1)
-    throw rpcError("FailedPrecondition", "attempting to demote the last manager of the swarm");
+    throw preconditionError("attempting to demote the last manager of the swarm");
   const voters = context.members().filter(({ voter }) => voter);
   const others = voters.filter(({ id, status }) => id !== node.agentId && status === "alive");
   if (others.length < Math.floor((voters.length - 1) / 2) + 1) {
-    throw rpcError(
-      "FailedPrecondition",
+    throw preconditionError(
       "can't remove member from the raft: this would result in a loss of quorum",
     );
   }
 }
 
 /** `DELETE /nodes/{id}` */
-export const removeNode: SwarmRouteHandler = async (call) => {
+export const removeNode: SwarmRouteHandler = (call) => {
   const { context, view } = call;
   const node = findNode(view, call.id);
   if (node.spec.Role === "manager" && getManagers(context).byAgent.has(node.agentId)) {
-    throw rpcError(
-      "FailedPrecondition",
+    throw preconditionError(
       `node ${node.id} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal`,
     );
   }
   if (!parseLenientFlag(call, "force") && node.status.state === "ready")
-    throw rpcError("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
-  await commitChanges(
-    call,
-    { table: "nodes", seen: node.modifyIndex, delete: node.id },
-    ...banAgent(call, node),
-  );
-  await context.removeServer(node.agentId);
+    throw preconditionError(`node ${node.id} is not down and can't be removed`);
+  call.tx.remove("nodes", node.id);
+  banAgent(call, node);
+  call.tx.afterCommit(() => context.removeServer(node.agentId));
   return EMPTY_OK_RESPONSE;
 };
 
@@ -168,22 +154,13 @@ export const removeNode: SwarmRouteHandler = async (call) => {
  * Bans the agent of a removed node until it rejoins with a token, since it may still be running or
  * may restart. An agent that left gracefully is not banned.
  */
-function banAgent(
-  { context, view: { cluster } }: SwarmRequestContext,
-  node: NodeRow,
-): readonly SwarmChange[] {
+function banAgent({ context, tx, view: { cluster } }: SwarmRequestContext, node: NodeRow): void {
   // A node that left may have kept its certificate, so a restricted swarm bans it too.
-  if (cluster === undefined || (hasLeftCluster(node) && cluster.restricted !== true)) return [];
+  if (cluster === undefined || (hasLeftCluster(node) && cluster.restricted !== true)) return;
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
   const removedAgents = Object.fromEntries([
     [node.agentId, context.platform.clock.wall()],
     ...others.slice(0, MAX_REMOVED_AGENTS - 1),
   ]);
-  return [
-    {
-      table: "clusters",
-      seen: cluster.modifyIndex,
-      put: { ...omitStoreMetadata(cluster), removedAgents },
-    },
-  ];
+  tx.put("clusters", { ...omitStoreMetadata(cluster), removedAgents });
 }

@@ -1,12 +1,7 @@
 import type { ServiceRow } from "../../model/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import {
-  buildResponse,
-  commitChanges,
-  type SwarmRequestContext,
-  type SwarmRouteHandler,
-} from "./call.ts";
+import { buildResponse, type SwarmRequestContext, type SwarmRouteHandler } from "./call.ts";
 import { findService, listRows } from "./references.ts";
 
 /**
@@ -25,17 +20,8 @@ export const startRebalance: SwarmRouteHandler = async (call) => {
   const plan = await buildRebalancePlan(call, services);
   const names = new Set(plan.moves.map(({ service }) => service));
   const rebalanceAt = call.context.platform.clock.wall();
-  const changes = services
-    .filter(({ spec }) => names.has(spec.Name))
-    .map(
-      (row) =>
-        ({
-          table: "services",
-          seen: row.modifyIndex,
-          put: { ...omitStoreMetadata(row), rebalanceAt },
-        }) as const,
-    );
-  if (changes.length > 0) await commitChanges(call, ...changes);
+  for (const row of services.filter(({ spec }) => names.has(spec.Name)))
+    call.tx.put("services", { ...omitStoreMetadata(row), rebalanceAt });
   return buildResponse(200, plan);
 };
 

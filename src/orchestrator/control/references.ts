@@ -1,5 +1,12 @@
 import type { FrozenTree } from "../../lib/util/cow-tree.ts";
-import type { NetworkRow, NodeRow, ServiceRow, TaskRow } from "../../model/index.ts";
+import type {
+  NetworkRow,
+  NodeRow,
+  ObjectKind,
+  ServiceRow,
+  SwarmRows,
+  TaskRow,
+} from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { badRequest, notFound } from "./errors.ts";
 
@@ -83,4 +90,15 @@ export function findNetwork(view: SwarmView, text: string): NetworkRow | undefin
   if (found.length > 1)
     throw badRequest(`network ${text} is ambiguous (${found.length} matches found)`);
   return found[0];
+}
+
+/** Finds an object by its exact name, or returns `undefined`. */
+export function findByName<Kind extends ObjectKind>(
+  view: SwarmView,
+  kind: Kind,
+  name: string,
+): SwarmRows[`${Kind}s`] | undefined {
+  const table: `${ObjectKind}s` = `${kind}s`;
+  const row = view[table].get(view.idOf(table, name) ?? "");
+  return row?.spec.Name === name ? (row as SwarmRows[`${Kind}s`]) : undefined;
 }

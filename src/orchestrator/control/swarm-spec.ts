@@ -1,6 +1,7 @@
 import type { SwarmSpec } from "../../model/index.ts";
+import { ControlError } from "../../model/index.ts";
 import { RESTART_GRACE_LABEL } from "../plan/index.ts";
-import { badRequest, invalidArgumentError, rpcError } from "./errors.ts";
+import { badRequest, invalidSpecError } from "./errors.ts";
 import { checkDuration } from "./services/labels.ts";
 import type { Decoded } from "./shapes/go-schema.ts";
 import type { swarmSpec } from "./shapes/objects.ts";
@@ -68,22 +69,22 @@ function validateSpec(
   { CAConfig: requested }: SwarmSpecInput,
 ): void {
   if ((CAConfig.NodeCertExpiry ?? 0) < MIN_EXPIRY_NS)
-    throw invalidArgumentError("minimum certificate expiry time is: 1h0m0s");
+    throw invalidSpecError("minimum certificate expiry time is: 1h0m0s");
   if ((Dispatcher.HeartbeatPeriod ?? 0) < 0)
-    throw invalidArgumentError("heartbeat time period cannot be a negative duration");
+    throw invalidSpecError("heartbeat time period cannot be a negative duration");
   const grace = Labels[RESTART_GRACE_LABEL];
   const problem = grace === undefined ? "" : checkDuration(grace.trim());
   if (problem !== "")
     throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${problem}`);
   const { ExternalCAs = [], SigningCACert = "", SigningCAKey = "" } = requested;
   if (ExternalCAs.length > 0)
-    throw rpcError(
-      "Unimplemented",
+    throw new ControlError(
+      "unsupported",
       "certificates of nodes are issued by the swarm itself: an external CA cannot be used",
     );
   if (SigningCACert !== "" || SigningCAKey !== "")
-    throw rpcError(
-      "Unimplemented",
+    throw new ControlError(
+      "unsupported",
       "the swarm makes its root CA itself: rotate it without a certificate of your own",
     );
 }

@@ -3,19 +3,19 @@ import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import {
   type CaRotationState,
   type ClusterRow,
+  ControlError,
   getAgentCa,
   newSwarmId,
 } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import {
   buildResponse,
-  commitChanges,
   decodeRequestBody,
   EMPTY_OK_RESPONSE,
   type SwarmRequestContext,
   type SwarmRouteHandler,
 } from "./call.ts";
-import { badRequest, internalError, outOfSequenceError } from "./errors.ts";
+import { badRequest, outOfSequenceError } from "./errors.ts";
 import { serializeObjectMeta } from "./json/common.ts";
 import { getManagers } from "./json/node.ts";
 import { parseBool, parseVersionParam } from "./query.ts";
@@ -95,7 +95,7 @@ export const updateSwarm: SwarmRouteHandler = async (call) => {
     },
     unlockKey: !locks ? "" : hasKey ? cluster.unlockKey : newUnlockKey(call),
   };
-  await commitChanges(call, { table: "clusters", seen: modifyIndex, put });
+  call.tx.put("clusters", put);
   return EMPTY_OK_RESPONSE;
 };
 
@@ -126,8 +126,9 @@ async function rotateCa(
   now: number,
 ): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: CaRotationState }> {
   if (cluster.rotation !== undefined)
-    throw internalError(
-      "rpc error: code = FailedPrecondition desc = A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes",
+    throw new ControlError(
+      "rotation-in-progress",
+      "A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes",
     );
   const before = getAgentCa(cluster);
   // TLS looks up CAs by subject name, so each CA needs a distinct name.
@@ -153,8 +154,9 @@ function parseFlag({ query }: SwarmRequestContext, name: string): boolean {
 
 export function requireCluster({ cluster }: SwarmView): ClusterRow {
   if (cluster === undefined)
-    throw internalError(
-      "rpc error: code = Unknown desc = The swarm is still initializing. Try again in a moment.",
+    throw new ControlError(
+      "initializing",
+      "The swarm is still initializing. Try again in a moment.",
     );
   return cluster;
 }

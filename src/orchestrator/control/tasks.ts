@@ -2,7 +2,7 @@ import { TASK_STATES, type TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { haveSameWorkload } from "../plan/index.ts";
 import { buildResponse, type SwarmRouteHandler } from "./call.ts";
-import { internalError } from "./errors.ts";
+import { internalError } from "./engine-errors.ts";
 import {
   type Filters,
   hasLabels,

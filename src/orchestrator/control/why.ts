@@ -1,5 +1,6 @@
 import { goJsonTime } from "../../lib/platform/index.ts";
 import type { ServiceRow, SwarmExplanation, TaskRow } from "../../model/index.ts";
+import { ControlError } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { getNextRunTime } from "../next-run.ts";
 import {
@@ -10,7 +11,7 @@ import {
 } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
 import { buildResponse, type SwarmRequestContext, type SwarmRouteHandler } from "./call.ts";
-import { badRequest, notFound, SwarmApiError } from "./errors.ts";
+import { badRequest, notFound } from "./errors.ts";
 import { findNode, findService, findTask, getNodeHostname, listRows } from "./references.ts";
 
 const FINDERS: readonly ((view: SwarmView, name: string) => ExplanationSubject)[] = [
@@ -124,7 +125,7 @@ function resolveSubject({ query, view }: SwarmRequestContext): ExplanationSubjec
     try {
       return [find(view, name)];
     } catch (error) {
-      if (!(error instanceof SwarmApiError) || error.status !== 404) throw error;
+      if (!(error instanceof ControlError) || error.failure.code !== "not-found") throw error;
       return [];
     }
   }).filter((subject) => kind === "" || subject.kind === kind);

@@ -209,6 +209,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
+  "Workload.Apply": operatorWrite, // the orchestrator also checks the `host` rule
+  "Workload.List": operatorRead,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
     enter: ({ authorizer }, { request }) =>

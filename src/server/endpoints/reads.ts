@@ -18,6 +18,7 @@ import { sortByNetworkDistance } from "../near.ts";
 import type { AclFilteredKeyRange, Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { readAcl, readOwnToken } from "./acl/read.ts";
 import { readGrants } from "./acl/resolve.ts";
+import { readNamespace } from "./namespace.ts";
 import { readJoinVersion } from "./node-tokens.ts";
 import { findQueryResults, queryNotFoundError, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
@@ -104,6 +105,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinVersion(state, nodeId, watch),
   "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.nodeNetworks(nodeId, watch),
+  "Workload.List": (state, { namespace }, watch) => readNamespace(state, namespace, watch),
   "Swarm.Services": (state, { indexOnly }, watch) => state.swarm.list("services", watch, indexOnly),
   "Swarm.Tasks": (state, { indexOnly }, watch) => state.swarm.list("tasks", watch, indexOnly),
   "Swarm.Nodes": (state, { indexOnly }, watch) => state.swarm.list("nodes", watch, indexOnly),

@@ -116,6 +116,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
+  "Workload.Apply": (deps, { apply, options }) =>
+    requireOrchestrator(deps).apply(apply, () => deps.context.access.checkHost(options.token)),
   "Swarm.Request": (deps, { request, options }) =>
     requireOrchestrator(deps).request(request, () => deps.context.access.checkHost(options.token)),
   "Swarm.Report": (deps, { report }) =>

@@ -29,6 +29,7 @@ import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
 import { watchRoutes } from "./watch.ts";
+import { workloadRoutes } from "./workload.ts";
 
 /**
  * All routes under `/v1/`, plus the profiling routes. Their order determines the order of methods
@@ -60,6 +61,7 @@ export const ROUTES: readonly Route[] = [
   ...coordinateRoutes,
   ...engineRoutes,
   ...kubernetesRoutes,
+  ...workloadRoutes,
   ...aclRoutes,
   ...configEntryRoutes,
   ...meshRoutes,

@@ -111,6 +111,8 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Authorities": open,
   "Swarm.Restricted": open,
   "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : adminPeerRule()),
+  "Workload.Apply": adminPeerRule,
+  "Workload.List": adminPeerRule,
   "Swarm.Services": adminPeerRule,
   "Swarm.Tasks": adminPeerRule,
   "Swarm.Nodes": adminPeerRule,

@@ -1,5 +1,14 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
-import type { ServiceRow, ServiceSpec, TaskSpec, UpdateStatus } from "../../../model/index.ts";
+import type {
+  ContainerSpec,
+  PortConfig,
+  ServiceRow,
+  ServiceSpec,
+  TaskSpec,
+  UpdateStatus,
+} from "../../../model/index.ts";
+import { selectKnownFields } from "../shapes/go-schema.ts";
+import { endpointSpec, serviceSpec, taskSpec } from "../shapes/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a service for `GET /services/{id}`. */
@@ -10,11 +19,11 @@ export function serializeService(row: ServiceRow): Readonly<Record<string, unkno
   );
   return {
     ...serializeObjectMeta(row),
-    Spec: specJson(spec),
-    ...(previousSpec === undefined ? {} : { PreviousSpec: specJson(previousSpec) }),
+    Spec: serializeServiceSpec(spec),
+    ...(previousSpec === undefined ? {} : { PreviousSpec: serializeServiceSpec(previousSpec) }),
     Endpoint: {
-      Spec: endpoint.spec,
-      ...omitEmptyList("Ports", endpoint.ports),
+      Spec: selectKnownFields(endpointSpec, endpoint.spec),
+      ...omitEmptyList("Ports", serializePorts(endpoint.ports)),
       ...omitEmptyList("VirtualIPs", virtualIps),
     },
     ...(updateStatus === undefined ? {} : { UpdateStatus: updateStatusJson(updateStatus) }),
@@ -36,19 +45,32 @@ export function serializeServiceVersions({
   return versions.map(({ number, at, spec }) => ({
     Number: number,
     ReplacedAt: goJsonTime(at),
-    Spec: specJson(spec),
+    Spec: serializeServiceSpec(spec),
   }));
 }
 
-function specJson(spec: ServiceSpec): ServiceSpec {
-  return { ...spec, TaskTemplate: serializeTaskSpec(spec.TaskTemplate) };
+/** Serializes the fields of a service spec that Docker has. */
+export function serializeServiceSpec({ TaskTemplate, ...spec }: ServiceSpec): ServiceSpec {
+  return { ...selectKnownFields(serviceSpec, spec), TaskTemplate: serializeTaskSpec(TaskTemplate) };
 }
 
-/** Serializes a task spec without its registry credentials. */
+/** Serializes the fields of a task spec that Docker has, which exclude registry credentials. */
 export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
-  if (spec.ContainerSpec?.PullOptions === undefined) return spec;
-  const { PullOptions: _, ...container } = spec.ContainerSpec;
-  return { ...spec, ContainerSpec: container };
+  const known = selectKnownFields(taskSpec, spec);
+  const container = known.ContainerSpec;
+  return container?.Mounts === undefined
+    ? known
+    : { ...known, ContainerSpec: omitTaskMounts(container) };
+}
+
+/** Omits the mounts of task volumes, which Docker does not have. */
+export function omitTaskMounts({ Mounts = [], ...container }: ContainerSpec): ContainerSpec {
+  const mounts = Mounts.filter(({ Type }) => Type !== "task");
+  return mounts.length === 0 ? container : { ...container, Mounts: mounts };
+}
+
+export function serializePorts(Ports: readonly PortConfig[]): readonly PortConfig[] {
+  return Ports.length === 0 ? Ports : selectKnownFields(endpointSpec, { Ports }).Ports;
 }
 
 function updateStatusJson({

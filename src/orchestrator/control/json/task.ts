@@ -3,7 +3,7 @@ import type { PortConfig, TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 import { serializeAttachedNetwork } from "./network.ts";
-import { serializeTaskSpec } from "./service.ts";
+import { serializePorts, serializeTaskSpec } from "./service.ts";
 
 /** Serializes a task for `GET /tasks/{id}`. */
 export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
@@ -39,11 +39,12 @@ function statusJson({ status, ports: published }: TaskRow): Readonly<Record<stri
   const isShown = ({ TargetPort }: PortConfig): boolean =>
     containerId === "" ||
     published.some((port) => port.PublishMode === "host" && port.TargetPort === TargetPort);
-  const ports = status.ports.filter(isShown);
+  const ports = serializePorts(status.ports.filter(isShown));
   const container = { ContainerID: containerId, PID: pid, ExitCode: exitCode ?? 0 };
   return {
     Timestamp: goJsonTime(at),
-    State: state,
+    // As in Swarm, a task is `starting` until it can receive traffic, so that clients wait for it.
+    State: state === "running" && status.ready === false ? "starting" : state,
     ...omitZeroValues({ Message: message, Err: error }),
     ...(UNPREPARED.has(state) ? {} : { ContainerStatus: container }),
     PortStatus: omitEmptyList("Ports", ports),

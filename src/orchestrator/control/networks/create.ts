@@ -1,69 +1,58 @@
 import { isIP } from "node:net";
 import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
 import {
+  ControlError,
   type NetworkIpam,
   type NetworkRow,
   type NetworkSpec,
   newSwarmId,
 } from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
-import {
-  buildResponse,
-  commitChanges,
-  decodeRequestBody,
-  type SwarmRequestContext,
-  type SwarmRouteHandler,
-} from "../call.ts";
-import { internalError, invalidArgumentError, rpcError, SwarmApiError } from "../errors.ts";
+import { invalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
-import { findNetwork, listRows } from "../references.ts";
-import type { Decoded } from "../shapes/go-schema.ts";
-import { networkCreate } from "../shapes/objects.ts";
+import { findByName, listRows } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
 import { checkNetworkOptions, listIgnoredOptions } from "./options.ts";
-
-type CreateNetworkRequest = Decoded<typeof networkCreate>;
 
 /** Network names reserved by every engine. */
 const PREDEFINED = ["none", "default"];
 /** Docker's allocator adds this option whenever any IPAM options are set. */
 const SERIAL = { "com.docker.network.ipam.serial": "true" };
 
-/** Handles `POST /networks/create` for a swarm-scoped network. */
-export const createNetwork: SwarmRouteHandler = async (call) => {
-  const { context, view } = call;
-  const input = decodeRequestBody(call, networkCreate);
-  const { Name } = input;
-  if (Name !== "" && findNetwork(view, Name)?.spec.Name === Name)
-    throw new SwarmApiError(409, `network with name ${Name} already exists`);
+/** Validates a new network and adds it to the transaction. */
+export function insertNetwork(
+  tx: Transaction,
+  spec: NetworkSpec,
+): { readonly id: string; readonly warnings: readonly string[] } {
+  const { view } = tx;
+  const { Name, IPAM } = spec;
+  if (findByName(view, "network", Name) !== undefined)
+    throw new ControlError("network-exists", `network with name ${Name} already exists`);
   if (PREDEFINED.includes(Name))
-    throw new SwarmApiError(403, `operation is not permitted on predefined ${Name} network `);
-  // Docker resolves an empty name to its default bridge network.
-  if (Name === "")
-    throw input.CheckDuplicate
-      ? new SwarmApiError(409, "network with name  already exists")
-      : internalError("invalid name: ");
-  for (const { Subnet = "" } of input.IPAM?.Config ?? []) {
+    throw new ControlError("reserved", `operation is not permitted on predefined ${Name} network `);
+  for (const { Subnet = "" } of IPAM?.Config ?? []) {
     if (parseCidr(Subnet) === undefined)
-      throw internalError(`Invalid subnet ${Subnet} : invalid CIDR address: ${Subnet}`);
+      throw new ControlError(
+        "unresolved",
+        `Invalid subnet ${Subnet} : invalid CIDR address: ${Subnet}`,
+      );
   }
-  if (input.Scope === "local")
-    throw new SwarmApiError(403, "cannot downgrade network scope for overlay networks");
   checkDnsName(Name);
-  checkIpam(input.IPAM);
-  checkIngress(call, input);
-  checkNetworkOptions(input);
+  checkIpam(IPAM);
+  checkIngress(view, spec);
+  checkNetworkOptions(spec);
   if (view.idOf("networks", Name) !== undefined)
-    throw rpcError("Unknown", "name conflicts with an existing object");
-  const id = newSwarmId(context.platform.random);
-  const network = newNetwork(id, toNetworkSpec(input));
-  await commitChanges(call, { table: "networks", seen: 0, put: network });
-  const warnings = [...listAllocationWarnings(call, network), ...listIgnoredOptions(input)];
-  return buildResponse(201, { Id: id, Warning: warnings.join(". ") });
-};
+    throw new ControlError("unusable-spec", "name conflicts with an existing object");
+  const id = newSwarmId(tx.context.platform.random);
+  const network = newNetwork(id, { ...spec, ...(IPAM && { IPAM: normalizeIpam(IPAM) }) });
+  tx.put("networks", network);
+  return { id, warnings: [...listAllocationWarnings(view, network), ...listIgnoredOptions(spec)] };
+}
 
 /** Warns if the network cannot get its subnets, or if one of them contains a node's address. */
 function listAllocationWarnings(
-  { view }: SwarmRequestContext,
+  view: SwarmView,
   network: ReturnType<typeof newNetwork>,
 ): readonly string[] {
   const { cluster, nodes } = view;
@@ -96,63 +85,43 @@ export function newNetwork(
   };
 }
 
-function toNetworkSpec(input: CreateNetworkRequest): NetworkSpec {
-  const { IPAM, ConfigFrom } = input;
-  const options =
-    Object.keys(IPAM?.Options ?? {}).length === 0
-      ? {}
-      : { Options: { ...IPAM?.Options, ...SERIAL } };
-  // As in Docker, auxiliary addresses are left to the engine.
-  const ipam: NetworkIpam = {
-    Driver: IPAM?.Driver || "default",
-    ...options,
-    Config: (IPAM?.Config ?? []).map(({ AuxiliaryAddresses: _, ...config }) => config),
-  };
+/** Returns the address settings that Docker stores: auxiliary addresses are left to the engine. */
+function normalizeIpam({ Driver, Options = {}, Config }: NetworkIpam): NetworkIpam {
   return {
-    Name: input.Name,
-    Labels: input.Labels,
-    Driver: input.Driver,
-    Options: input.Options,
-    Internal: input.Internal,
-    Attachable: input.Attachable,
-    Ingress: input.Ingress,
-    EnableIPv6: input.EnableIPv6,
-    ...(IPAM === undefined ? {} : { IPAM: ipam }),
-    ...(ConfigFrom === undefined ? {} : { ConfigFrom: ConfigFrom.Network }),
+    Driver,
+    ...(Object.keys(Options).length > 0 && { Options: { ...Options, ...SERIAL } }),
+    Config: Config.map(({ AuxiliaryAddresses: _, ...config }) => config),
   };
 }
 
-function checkIpam(ipam: CreateNetworkRequest["IPAM"]): void {
+function checkIpam(ipam: NetworkIpam | undefined): void {
   if (ipam === undefined) return;
   if (ipam.Driver !== "" && ipam.Driver !== "default")
-    throw invalidArgumentError(`error during lookup of plugin ${ipam.Driver}`);
+    throw invalidSpecError(`error during lookup of plugin ${ipam.Driver}`);
   for (const { Subnet = "", IPRange = "", Gateway = "" } of ipam.Config) {
     const subnet = parseCidr(Subnet);
     if (subnet === undefined)
-      throw invalidArgumentError(`ipam configuration: invalid subnet ${Subnet}`);
+      throw invalidSpecError(`ipam configuration: invalid subnet ${Subnet}`);
     if (IPRange !== "" && parseCidr(IPRange) === undefined)
-      throw invalidArgumentError(`ipam configuration: invalid range ${IPRange}`);
+      throw invalidSpecError(`ipam configuration: invalid range ${IPRange}`);
     if (IPRange !== "" && !containsAddress(subnet, IPRange.slice(0, IPRange.indexOf("/"))))
-      throw invalidArgumentError(
+      throw invalidSpecError(
         `ipam configuration: subnet ${Subnet} does not contain range ${IPRange}`,
       );
     if (Gateway !== "" && isIP(Gateway) === 0)
-      throw invalidArgumentError(`ipam configuration: invalid gateway ${Gateway}`);
+      throw invalidSpecError(`ipam configuration: invalid gateway ${Gateway}`);
     if (Gateway !== "" && !containsAddress(subnet, Gateway))
-      throw invalidArgumentError(
+      throw invalidSpecError(
         `ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`,
       );
   }
 }
 
 /** Checks that there is at most one ingress network and that it is not attachable. */
-function checkIngress(
-  { view }: SwarmRequestContext,
-  { Ingress, Attachable }: CreateNetworkRequest,
-): void {
+function checkIngress(view: SwarmView, { Ingress, Attachable }: NetworkSpec): void {
   if (!Ingress) return;
-  if (Attachable) throw invalidArgumentError("ingress network cannot be attachable");
+  if (Attachable) throw invalidSpecError("ingress network cannot be attachable");
   const ingress = listRows(view.networks).find(({ spec }) => spec.Ingress);
   if (ingress !== undefined)
-    throw rpcError("AlreadyExists", `ingress network (${ingress.id}) is already present`);
+    throw new ControlError("already-exists", `ingress network (${ingress.id}) is already present`);
 }

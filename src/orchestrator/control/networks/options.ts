@@ -1,29 +1,30 @@
-import { MTU_RANGE, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
-import { invalidArgumentError } from "../errors.ts";
-import type { Decoded } from "../shapes/go-schema.ts";
-import type { networkCreate } from "../shapes/objects.ts";
-
-type NetworkRequest = Decoded<typeof networkCreate>;
+import {
+  MTU_RANGE,
+  type NetworkSpec,
+  OVERLAY_OPTIONS,
+  parseMtuOption,
+} from "../../../model/index.ts";
+import { invalidSpecError } from "../errors.ts";
 
 /** IPv6 needs an MTU of 1280 inside the network; VXLAN and WireGuard add at most 150 bytes. */
 const MIN_IPV6_MTU = { plain: 1_350, encrypted: 1_430 };
 
 /** Throws a 400 error for an option of the overlay driver that cannot be applied. */
-export function checkNetworkOptions({ Driver, Options, EnableIPv6 }: NetworkRequest): void {
+export function checkNetworkOptions({ Driver, Options, EnableIPv6 }: NetworkSpec): void {
   if (Driver !== "overlay") return;
   const mtu = parseMtuOption(Options);
   const minForIpv6 =
     OVERLAY_OPTIONS.encrypted in Options ? MIN_IPV6_MTU.encrypted : MIN_IPV6_MTU.plain;
   const min = EnableIPv6 ? minForIpv6 : MTU_RANGE.min;
   if (mtu === "invalid" || (mtu !== undefined && mtu < min))
-    throw invalidArgumentError(
+    throw invalidSpecError(
       `invalid ${OVERLAY_OPTIONS.mtu} ${JSON.stringify(Options[OVERLAY_OPTIONS.mtu])}: use a number from ${min} to ${MTU_RANGE.max}`,
     );
 }
 
 /** Returns a warning for each part of the request that is accepted but has no effect. */
-export function listIgnoredOptions(request: NetworkRequest): readonly string[] {
-  const { Driver, IPAM, ConfigOnly } = request;
+export function listIgnoredOptions(request: NetworkSpec): readonly string[] {
+  const { Driver, IPAM } = request;
   const configs = IPAM?.Config ?? [];
   const warnings = Driver === "overlay" ? listIgnoredByOverlay(request) : [];
   if (Driver !== "overlay" && configs.length > 0)
@@ -36,14 +37,10 @@ export function listIgnoredOptions(request: NetworkRequest): readonly string[] {
     warnings.push("Auxiliary addresses are ignored; keep addresses free with --ip-range");
   for (const name of Object.keys(IPAM?.Options ?? {}))
     warnings.push(`IPAM option ${JSON.stringify(name)} is ignored`);
-  if (ConfigOnly)
-    warnings.push(
-      "--config-only is ignored for a network of the cluster; create such a network on each node, without --driver and --scope",
-    );
   return warnings;
 }
 
-function listIgnoredByOverlay({ Options, Ingress, ConfigFrom }: NetworkRequest): string[] {
+function listIgnoredByOverlay({ Options, Ingress, ConfigFrom }: NetworkSpec): string[] {
   const known: readonly string[] = Object.values(OVERLAY_OPTIONS);
   const warnings = Object.keys(Options).flatMap((name) => {
     if (Ingress)
@@ -56,7 +53,6 @@ function listIgnoredByOverlay({ Options, Ingress, ConfigFrom }: NetworkRequest):
   });
   if (Options[OVERLAY_OPTIONS.vxlanIds]?.includes(",") === true)
     warnings.push("Only the first VXLAN ID is used, for all subnets");
-  if ((ConfigFrom?.Network ?? "") !== "")
-    warnings.push("--config-from is ignored by the overlay driver");
+  if ((ConfigFrom ?? "") !== "") warnings.push("--config-from is ignored by the overlay driver");
   return warnings;
 }

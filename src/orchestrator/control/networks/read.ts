@@ -1,25 +1,19 @@
-import type { EngineResponse, NetworkRow } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
+import { type EngineResponse, isPredefinedNetwork, type NetworkRow } from "../../../model/index.ts";
 import {
   buildResponse,
-  commitChanges,
   NO_CONTENT,
   type SwarmRequestContext,
   type SwarmRouteHandler,
 } from "../call.ts";
-import { notFound, rpcError, SwarmApiError } from "../errors.ts";
+import { notFound } from "../errors.ts";
 import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
 import { serializeNetwork } from "../json/network.ts";
 import { parseBool, parseStrictFlag } from "../query.ts";
 import { findNetwork, listRows } from "../references.ts";
 import { serializeNetworkPeers } from "./peers.ts";
+import { deleteNetwork, describeNetworkUse } from "./remove.ts";
 
 const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
-/**
- * Label of the placeholders for each engine's built-in networks. Services can use them, but
- * listings show the engine's own networks instead.
- */
-const PREDEFINED = "com.docker.swarm.predefined";
 
 /**
  * Handles `GET /networks` for swarm-scoped networks. As in Docker, none counts as built-in or in
@@ -29,7 +23,7 @@ export function listNetworks(call: Pick<SwarmRequestContext, "view" | "query">):
   const filters = parseFilters(call, FILTERS);
   const networks = listRows(call.view.networks).filter(
     ({ id, spec }) =>
-      spec.Labels[PREDEFINED] !== "true" &&
+      !isPredefinedNetwork({ spec }) &&
       matchesFilter(filters, "name", spec.Name) &&
       matchesPrefixFilter(filters, "id", id) &&
       hasLabels(filters, "label", spec.Labels) &&
@@ -51,25 +45,20 @@ export const inspectNetwork: SwarmRouteHandler = (call) => {
 };
 
 /** `DELETE /networks/{id}` */
-export const removeNetwork: SwarmRouteHandler = async (call) => {
-  const network = requireNetwork(call);
-  const { spec, id, modifyIndex } = network;
-  if (spec.Labels[PREDEFINED] === "true")
-    throw new SwarmApiError(403, `${spec.Name} is a pre-defined network and cannot be removed`);
-  const user = describeNetworkUse(call.view, network);
-  if (user !== undefined) throw rpcError("FailedPrecondition", user);
-  await commitChanges(call, { table: "networks", seen: modifyIndex, delete: id });
+export const removeNetwork: SwarmRouteHandler = (call) => {
+  deleteNetwork(call.tx, requireNetwork(call));
   return NO_CONTENT;
 };
 
 /** Handles `POST /networks/prune`, which removes unused networks. */
-export const pruneNetworks: SwarmRouteHandler = async (call) => {
+export const pruneNetworks: SwarmRouteHandler = (call) => {
   const filters = parseFilters(call, ["label", "label!", "until"]);
   const until = Number((filters.get("until") ?? [])[0] ?? Number.POSITIVE_INFINITY);
   const unused = listRows(call.view.networks).filter(
     (network) =>
       !network.spec.Ingress &&
-      network.spec.Labels[PREDEFINED] !== "true" &&
+      !isPredefinedNetwork(network) &&
+      network.spec.Owner?.FrontEnd !== "kubernetes" &&
       hasLabels(filters, "label", network.spec.Labels) &&
       (filters.get("label!") ?? []).every(
         (label) => !hasLabels(new Map([["label", [label]]]), "label", network.spec.Labels),
@@ -77,13 +66,7 @@ export const pruneNetworks: SwarmRouteHandler = async (call) => {
       !(network.createdAt / 1000 > until) &&
       describeNetworkUse(call.view, network) === undefined,
   );
-  if (unused.length > 0)
-    await commitChanges(
-      call,
-      ...unused.map(
-        ({ id, modifyIndex }) => ({ table: "networks", seen: modifyIndex, delete: id }) as const,
-      ),
-    );
+  for (const network of unused) deleteNetwork(call.tx, network);
   return buildResponse(200, { NetworksDeleted: unused.map(({ spec }) => spec.Name) });
 };
 
@@ -91,32 +74,4 @@ function requireNetwork({ view, id }: SwarmRequestContext): NetworkRow {
   const network = findNetwork(view, id);
   if (network === undefined) throw notFound(`network ${id} not found`);
   return network;
-}
-
-/**
- * Returns SwarmKit's error message for a network that is in use, or `undefined` if it is unused.
- */
-function describeNetworkUse(
-  view: SwarmView,
-  { id, spec, containers = [] }: NetworkRow,
-): string | undefined {
-  if (spec.Ingress) {
-    const user = listRows(view.services).find((service) =>
-      (service.spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"),
-    );
-    return user === undefined
-      ? undefined
-      : `ingress network cannot be removed because service ${user.id} depends on it`;
-  }
-  const attached = (networks: readonly { readonly Target?: string }[] = []): boolean =>
-    networks.some(({ Target }) => Target === id);
-  const service = listRows(view.services).find(
-    (row) => attached(row.spec.TaskTemplate.Networks) || attached(row.spec.Networks),
-  );
-  if (service !== undefined) return `network ${id} is in use by service ${service.id}`;
-  const [container] = containers;
-  if (container === undefined) return undefined;
-  const [name] = container.names ?? [];
-  const which = name === undefined ? "a container" : `container ${name}`;
-  return `network ${id} is in use by ${which} with the address ${container.address} on node ${container.nodeId}`;
 }

@@ -3,10 +3,12 @@ import { goQuote } from "../../../lib/util/go-quote.ts";
 import { isImageReference } from "../../../lib/util/image-reference.ts";
 import {
   type ContainerSpec,
+  ControlError,
   type EndpointSpec,
   type ExpansionContext,
   expandContainerSpec,
   type Healthcheck,
+  listContainers,
   type Mount,
   type Resources,
   type RestartPolicy,
@@ -15,8 +17,9 @@ import {
   type UpdateConfig,
 } from "../../../model/index.ts";
 import { parseConstraint } from "../../plan/index.ts";
-import { invalidArgumentError, rpcError } from "../errors.ts";
+import { invalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
+import { checkModelFields } from "./model-checks.ts";
 
 const MIN_NANO_CPUS = 1e6;
 const MIN_MEMORY = 4 * 1024 * 1024;
@@ -34,29 +37,39 @@ export function checkServiceSpec(spec: ServiceSpec): void {
   checkMode(spec);
   if (isJob(spec)) {
     if (spec.UpdateConfig !== undefined)
-      throw invalidArgumentError("Jobs may not have an update config");
+      throw invalidSpecError("Jobs may not have an update config");
   } else if (spec.UpdateConfig !== undefined) {
     checkUpdate(spec.UpdateConfig);
   }
   if (spec.EndpointSpec !== undefined) checkEndpoint(spec.EndpointSpec);
+  checkModelFields(spec);
 }
 
 export function isJob({ Mode }: ServiceSpec): boolean {
   return Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
 }
 
-function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskSpec): void {
+function checkTask(task: TaskSpec): void {
+  const { Resources, RestartPolicy, Placement, ContainerSpec } = task;
   if (Resources?.Limits !== undefined) checkResources(Resources.Limits);
   if (Resources?.Reservations !== undefined) checkResources(Resources.Reservations);
   if (RestartPolicy !== undefined) checkRestart(RestartPolicy);
   for (const text of Placement?.Constraints ?? []) {
     const constraint = parseConstraint(text);
-    if ("error" in constraint) throw rpcError("Unknown", constraint.error);
+    if ("error" in constraint) throw new ControlError("unusable-spec", constraint.error);
   }
-  if (ContainerSpec === undefined) throw invalidArgumentError("TaskSpec: missing runtime");
+  if (ContainerSpec === undefined) throw invalidSpecError("TaskSpec: missing runtime");
+  for (const container of listContainers(task)) {
+    if (container.Limits !== undefined) checkResources(container.Limits);
+    checkFileReferences(container);
+    checkContainer(container);
+  }
+}
+
+function checkFileReferences({ Secrets = [], Configs = [] }: ContainerSpec): void {
   checkReferences(
     "secret",
-    (ContainerSpec.Secrets ?? []).map(({ SecretID, SecretName, File }) => ({
+    Secrets.map(({ SecretID, SecretName, File }) => ({
       id: SecretID,
       name: SecretName,
       target: File?.Name,
@@ -64,23 +77,22 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
   );
   checkReferences(
     "config",
-    (ContainerSpec.Configs ?? []).map(({ ConfigID, ConfigName, File, Runtime }) => ({
+    Configs.map(({ ConfigID, ConfigName, File, Runtime }) => ({
       id: ConfigID,
       name: ConfigName,
       target: File?.Name,
       runtime: Runtime !== undefined,
     })),
   );
-  checkContainer(ContainerSpec);
 }
 
 function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {
   if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS)
-    throw invalidArgumentError(
+    throw invalidSpecError(
       `invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`,
     );
   if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY)
-    throw invalidArgumentError(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
+    throw invalidSpecError(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
 }
 
 /** Formats a number like Go's `%g`: values below 1e-4 use an exponent of at least two digits. */
@@ -90,8 +102,8 @@ function formatGoFloat(value: number): string {
 }
 
 function checkRestart({ Delay = 0, Window = 0 }: RestartPolicy): void {
-  if (Delay < 0) throw invalidArgumentError("TaskSpec: restart-delay cannot be negative");
-  if (Window < 0) throw invalidArgumentError("TaskSpec: restart-window cannot be negative");
+  if (Delay < 0) throw invalidSpecError("TaskSpec: restart-delay cannot be negative");
+  if (Window < 0) throw invalidSpecError("TaskSpec: restart-window cannot be negative");
 }
 
 interface Reference {
@@ -105,17 +117,15 @@ interface Reference {
 function checkReferences(kind: "secret" | "config", references: readonly Reference[]): void {
   const targets = new Map<string, string>();
   for (const { id, name, target, runtime } of references) {
-    if (id === "" || name === "") throw invalidArgumentError(`malformed ${kind} reference`);
+    if (id === "" || name === "") throw invalidSpecError(`malformed ${kind} reference`);
     if (runtime === true) continue;
     if (target === undefined)
-      throw invalidArgumentError(`malformed ${kind} reference, no target provided`);
+      throw invalidSpecError(`malformed ${kind} reference, no target provided`);
     if (target === "")
-      throw invalidArgumentError(
-        `malformed file ${kind} reference, invalid target file name provided`,
-      );
+      throw invalidSpecError(`malformed file ${kind} reference, invalid target file name provided`);
     const other = targets.get(target);
     if (other !== undefined)
-      throw invalidArgumentError(
+      throw invalidSpecError(
         `${kind} references '${other}' and '${name}' have a conflicting target: '${target}'`,
       );
     targets.set(target, name);
@@ -132,18 +142,19 @@ const PLACEHOLDER_CONTEXT: ExpansionContext = {
 function checkContainer(spec: ContainerSpec): void {
   const { Image, Mounts, Healthcheck } = expandTemplates(spec);
   if (Image === undefined)
-    throw invalidArgumentError("ContainerSpec: image reference must be provided");
+    throw invalidSpecError("ContainerSpec: image reference must be provided");
   if (!isImageReference(Image))
-    throw invalidArgumentError(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
+    throw invalidSpecError(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
   checkMounts(Mounts ?? []);
   if (Healthcheck !== undefined) checkHealth(Healthcheck);
 }
 
 function expandTemplates(spec: ContainerSpec): ContainerSpec {
+  if ((spec.Expansion ?? "templates") !== "templates") return spec;
   try {
     return expandContainerSpec(spec, PLACEHOLDER_CONTEXT);
   } catch (error) {
-    throw invalidArgumentError(getErrorMessage(error));
+    throw invalidSpecError(getErrorMessage(error));
   }
 }
 
@@ -151,52 +162,50 @@ function checkMounts(mounts: readonly Mount[]): void {
   const targets = new Set<string>();
   for (const { Target = "" } of mounts) {
     if (targets.has(Target))
-      throw invalidArgumentError(`ContainerSpec: duplicate mount point: ${Target}`);
+      throw invalidSpecError(`ContainerSpec: duplicate mount point: ${Target}`);
     targets.add(Target);
   }
 }
 
 function checkHealth(health: Healthcheck): void {
-  for (const member of ["Interval", "Timeout", "StartPeriod"] as const) {
+  for (const member of ["Interval", "Timeout", "StartPeriod", "StartInterval"] as const) {
     const value = health[member] ?? 0;
     if (value !== 0 && value < MIN_HEALTH_NS)
-      throw invalidArgumentError(
-        `ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`,
-      );
+      throw invalidSpecError(`ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`);
   }
   if ((health.Retries ?? 0) < 0)
-    throw invalidArgumentError("ContainerSpec: Retries in HealthConfig cannot be negative");
+    throw invalidSpecError("ContainerSpec: Retries in HealthConfig cannot be negative");
 }
 
 function checkMode({ Mode: { Replicated, ReplicatedJob } }: ServiceSpec): void {
   if ((Replicated?.Replicas ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalidArgumentError("Number of replicas must be non-negative");
+    throw invalidSpecError("Number of replicas must be non-negative");
   if ((ReplicatedJob?.MaxConcurrent ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalidArgumentError("Maximum concurrent jobs must not be negative");
+    throw invalidSpecError("Maximum concurrent jobs must not be negative");
   if ((ReplicatedJob?.TotalCompletions ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalidArgumentError("Total completed jobs must not be negative");
+    throw invalidSpecError("Total completed jobs must not be negative");
 }
 
 function checkUpdate({ Delay = 0, Monitor = 0, MaxFailureRatio }: UpdateConfig): void {
-  if (Delay < 0) throw invalidArgumentError("TaskSpec: update-delay cannot be negative");
-  if (Monitor < 0) throw invalidArgumentError("TaskSpec: update-monitor cannot be negative");
+  if (Delay < 0) throw invalidSpecError("TaskSpec: update-delay cannot be negative");
+  if (Monitor < 0) throw invalidSpecError("TaskSpec: update-monitor cannot be negative");
   if (MaxFailureRatio < 0 || MaxFailureRatio > 1)
-    throw invalidArgumentError(
+    throw invalidSpecError(
       "TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1",
     );
 }
 
 function checkEndpoint({ Mode, Ports }: EndpointSpec): void {
   const published = new Set<string>();
-  for (const { Protocol, PublishedPort = 0, PublishMode } of Ports ?? []) {
+  for (const { Protocol, PublishedPort = 0, PublishMode, HostIp = "" } of Ports ?? []) {
     if (Mode === "dnsrr" && PublishMode === "ingress")
-      throw invalidArgumentError(
+      throw invalidSpecError(
         "EndpointSpec: port published with ingress mode can't be used with dnsrr mode",
       );
     if (PublishedPort === 0) continue;
-    const key = `${PublishedPort}/${Protocol}`;
+    const key = `${HostIp}:${PublishedPort}/${Protocol}`;
     if (published.has(key))
-      throw invalidArgumentError("EndpointSpec: duplicate published ports provided");
+      throw invalidSpecError("EndpointSpec: duplicate published ports provided");
     published.add(key);
   }
 }

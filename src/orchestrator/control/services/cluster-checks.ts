@@ -1,22 +1,8 @@
 import { writeJson } from "../../../lib/util/json.ts";
-import type { NetworkAttachmentConfig, ServiceSpec } from "../../../model/index.ts";
+import type { ServiceSpec } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { badRequest, internalError, invalidArgumentError, rpcError } from "../errors.ts";
+import { badRequest, invalidSpecError, preconditionError } from "../errors.ts";
 import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
-import { findNetwork } from "../references.ts";
-
-/** Resolves network names in the attachments to network IDs. */
-export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(
-  view: SwarmView,
-  attachments: A,
-): readonly NetworkAttachmentConfig[] {
-  return attachments.map((attachment) => {
-    const name = attachment.Target ?? "";
-    const network = findNetwork(view, name);
-    if (network === undefined) throw internalError(`network ${name} not found`);
-    return { ...attachment, Target: network.id };
-  });
-}
 
 /** Rejects a spec whose size or task count is large enough to slow down the whole cluster. */
 export function checkServiceSizeLimits(view: SwarmView, spec: ServiceSpec): void {
@@ -43,7 +29,7 @@ export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
   for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
     const network = view.networks.get(Target);
     if (network?.spec.Ingress === true)
-      throw invalidArgumentError(
+      throw invalidSpecError(
         `Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`,
       );
   }
@@ -53,31 +39,5 @@ export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
   if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"))
     return;
   for (const [, network] of view.networks.entries()) if (network.spec.Ingress) return;
-  throw rpcError(
-    "FailedPrecondition",
-    "service needs ingress network, but no ingress network is present",
-  );
-}
-
-export function checkSecretsAndConfigsExist(view: SwarmView, spec: ServiceSpec): void {
-  const container = spec.TaskTemplate.ContainerSpec;
-  rejectMissing(
-    "secret",
-    (container?.Secrets ?? [])
-      .filter(({ SecretID, SecretName }) => view.secrets.get(SecretID)?.spec.Name !== SecretName)
-      .map(({ SecretName }) => SecretName),
-  );
-  rejectMissing(
-    "config",
-    (container?.Configs ?? [])
-      .filter(({ ConfigID, ConfigName }) => view.configs.get(ConfigID)?.spec.Name !== ConfigName)
-      .map(({ ConfigName }) => ConfigName),
-  );
-}
-
-function rejectMissing(kind: string, names: readonly string[]): void {
-  if (names.length > 0)
-    throw invalidArgumentError(
-      `${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`,
-    );
+  throw preconditionError("service needs ingress network, but no ingress network is present");
 }

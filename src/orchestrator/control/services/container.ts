@@ -1,4 +1,4 @@
-import type { ConfigReference, ContainerSpec, Mount } from "../../../model/index.ts";
+import type { ConfigReference, ContainerSpec, Mount, Privileges } from "../../../model/index.ts";
 import { badRequest } from "../errors.ts";
 import type { ContainerSpecInput, MountInput } from "../shapes/service.ts";
 
@@ -64,7 +64,7 @@ function validateConfigReference(
 function normalizePrivileges({
   CredentialSpec,
   SELinuxContext,
-}: NonNullable<ContainerSpecInput["Privileges"]>): unknown {
+}: NonNullable<ContainerSpecInput["Privileges"]>): Privileges {
   if (CredentialSpec !== undefined) {
     const sources = (["Config", "File", "Registry"] as const)
       .filter((source) => CredentialSpec[source] !== "")

@@ -1,21 +1,5 @@
 import type { ServiceSpec } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
 import type { ServiceSpecInput } from "../shapes/service.ts";
-import { withNetworkIds } from "./cluster-checks.ts";
-
-/**
- * Resolves the task template's networks to IDs. Falls back to the service-level networks that old
- * clients send.
- */
-export function resolveServiceNetworks(view: SwarmView, input: ServiceSpecInput): ServiceSpecInput {
-  const { TaskTemplate, Networks } = input;
-  if (TaskTemplate.Networks !== undefined)
-    return {
-      ...input,
-      TaskTemplate: { ...TaskTemplate, Networks: withNetworkIds(view, TaskTemplate.Networks) },
-    };
-  return Networks === undefined ? input : { ...input, Networks: withNetworkIds(view, Networks) };
-}
 
 /** Returns whether an API version such as `1.41` is older than another. */
 export function isOlderApiVersion(version: string, than: string): boolean {

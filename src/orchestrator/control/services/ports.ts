@@ -1,6 +1,6 @@
-import type { PortConfig, ServiceSpec } from "../../../model/index.ts";
+import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { invalidArgumentError } from "../errors.ts";
+import { invalidSpecError } from "../errors.ts";
 
 const MAX_PORT = 65_535;
 
@@ -15,7 +15,7 @@ export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string
   for (const { TargetPort = 0, PublishedPort = 0 } of spec.EndpointSpec?.Ports ?? []) {
     const highest = Math.max(TargetPort, PublishedPort);
     if (highest > MAX_PORT)
-      throw invalidArgumentError(
+      throw invalidSpecError(
         `EndpointSpec: port ${highest} is out of range: the maximum is ${MAX_PORT}`,
       );
   }
@@ -25,14 +25,21 @@ export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string
   if (requested.size === 0) return;
   for (const [id, service] of view.services.entries()) {
     if (id === serviceId) continue;
-    for (const port of [...(service.spec.EndpointSpec?.Ports ?? []), ...service.endpoint.ports]) {
+    for (const port of listHeldPorts(service)) {
       const mine = requested.get(portKey(port));
       if (mine === undefined || (port.PublishMode === "host" && mine.PublishMode === "host"))
         continue;
       const how = port.PublishMode === "host" ? "a host-published" : "an ingress";
-      throw invalidArgumentError(
+      throw invalidSpecError(
         `port '${port.PublishedPort}' is already in use by service '${service.spec.Name}' (${id}) as ${how} port`,
       );
     }
   }
+}
+
+/** Lists the ports that a service requests, and those that were allocated to it dynamically. */
+function listHeldPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
+  const requested = new Set((endpoint.spec.Ports ?? []).map(portKey));
+  const dynamic = endpoint.ports.filter((port) => !requested.has(portKey(port)));
+  return [...(spec.EndpointSpec?.Ports ?? []), ...dynamic];
 }

@@ -6,7 +6,7 @@ import {
   type ServiceSpec,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { invalidArgumentError } from "../errors.ts";
+import { invalidSpecError } from "../errors.ts";
 
 /**
  * Rejects container-only options on a service that runs plain processes, and returns warnings.
@@ -24,7 +24,7 @@ export function checkProcessOptions(
   const existing = previous === undefined ? [] : unsupportedOptions(view, previous);
   const added = options.filter((option) => !existing.includes(option));
   if (added.length > 0)
-    throw invalidArgumentError(
+    throw invalidSpecError(
       `the image "process" does not support ${added.join("; ")}: remove the option, or use a container image`,
     );
   const networks = processNetworks(view, spec).filter((network) => !isolates(network));

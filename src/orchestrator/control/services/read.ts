@@ -1,7 +1,6 @@
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
 import {
   buildResponse,
-  commitChanges,
   EMPTY_OK_RESPONSE,
   type SwarmRequestContext,
   type SwarmRouteHandler,
@@ -13,7 +12,7 @@ import { parseBool } from "../query.ts";
 import { findService, listRows } from "../references.ts";
 import { applyServiceDefaults } from "./defaults.ts";
 import { isOlderApiVersion } from "./input.ts";
-import { retainVolumeBindings } from "./retained-bindings.ts";
+import { deleteService } from "./write.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
@@ -53,13 +52,8 @@ export const inspectService: SwarmRouteHandler = ({ view, query, id }) => {
 };
 
 /** `DELETE /services/{id}` */
-export const removeService: SwarmRouteHandler = async (call) => {
-  const service = findService(call.view, call.id);
-  await commitChanges(
-    call,
-    { table: "services", seen: service.modifyIndex, delete: service.id },
-    ...retainVolumeBindings(call.view, service),
-  );
+export const removeService: SwarmRouteHandler = (call) => {
+  deleteService(call.tx, findService(call.view, call.id));
   return EMPTY_OK_RESPONSE;
 };
 

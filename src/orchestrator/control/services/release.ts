@@ -1,8 +1,8 @@
 import {
+  ControlError,
   isOnLostNode,
   type NodeRow,
   type ServiceRow,
-  type SwarmChange,
   type TaskRow,
   type VolumeBinding,
   type VolumeRelease,
@@ -17,13 +17,9 @@ import {
   omitStoreMetadata,
   shouldTaskRun,
 } from "../../plan/index.ts";
-import {
-  buildResponse,
-  commitChanges,
-  type SwarmRequestContext,
-  type SwarmRouteHandler,
-} from "../call.ts";
-import { badRequest, rpcError } from "../errors.ts";
+import { buildResponse, type SwarmRequestContext, type SwarmRouteHandler } from "../call.ts";
+import { badRequest, preconditionError } from "../errors.ts";
+import { checkOwner } from "../ownership.ts";
 import { findNode, findService } from "../references.ts";
 
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
@@ -33,18 +29,18 @@ const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
  * `slot=N` selects one slot; the default is every slot that waits for its node. `node=NAME` binds
  * the slots to that node instead, for data that the operator has copied there.
  */
-export const releaseSlots: SwarmRouteHandler = async (call) => {
-  const { view, query, context } = call;
+export const releaseSlots: SwarmRouteHandler = (call) => {
+  const { view, query, context, tx } = call;
   const service = findService(view, call.id);
+  checkOwner("service", service.spec);
   const { Name, Mode } = service.spec;
   if (Mode.Global !== undefined || Mode.GlobalJob !== undefined || !isStateful(service)) {
-    throw rpcError("FailedPrecondition", `service ${Name} has no slots that are bound to nodes`);
+    throw preconditionError(`service ${Name} has no slots that are bound to nodes`);
   }
   const target = query.has("node") ? findNode(view, query.get("node") ?? "") : undefined;
   const slots = groupBySlot(view.tasksOfService(service.id));
   const now = context.platform.clock.wall();
   const bindings: Record<string, VolumeBinding> = { ...service.volumeBindings };
-  const changes: SwarmChange[] = [];
   const released: VolumeRelease["released"][number][] = [];
   for (const number of selectSlots(call, service, slots)) {
     const slot = slots.get(number) ?? [];
@@ -63,11 +59,7 @@ export const releaseSlots: SwarmRouteHandler = async (call) => {
     for (const task of slot.filter(
       (one) => shouldTaskRun(one) && one.status.state !== "complete",
     )) {
-      changes.push({
-        table: "tasks",
-        seen: task.modifyIndex,
-        put: { ...omitStoreMetadata(task), desiredState: "shutdown", reason },
-      });
+      tx.put("tasks", { ...omitStoreMetadata(task), desiredState: "shutdown", reason });
     }
     released.push({
       slot: `${Name}.${number}`,
@@ -77,7 +69,7 @@ export const releaseSlots: SwarmRouteHandler = async (call) => {
   }
   if (released.length === 0) throw nothingToRelease(call, Name);
   const put = { ...omitStoreMetadata(service), volumeBindings: bindings };
-  await commitChanges(call, { table: "services", seen: service.modifyIndex, put }, ...changes);
+  tx.put("services", put);
   return buildResponse(200, { released } satisfies VolumeRelease);
 };
 
@@ -110,10 +102,9 @@ function selectSlots(
   const slot = slots.get(number) ?? [];
   const name = `${service.spec.Name}.${number}`;
   if (slot.length === 0 && service.volumeBindings?.[number] === undefined)
-    throw rpcError("NotFound", `slot ${name} not found`);
+    throw new ControlError("slot-not-found", `slot ${name} not found`);
   if (!isBlocked(slot) && slot.some((task) => shouldTaskRun(task) && isRunning(task))) {
-    throw rpcError(
-      "FailedPrecondition",
+    throw preconditionError(
       `${name} is running with its volumes; drain its node or scale the service down before you release it`,
     );
   }
@@ -126,5 +117,5 @@ function nothingToRelease({ query }: SwarmRequestContext, name: string): Error {
     slot === null
       ? `no slot of service ${name} is waiting for its node; specify a slot, such as ${name}.1`
       : `${name}.${slot} is not bound to a node`;
-  return rpcError("FailedPrecondition", message);
+  return preconditionError(message);
 }

@@ -2,7 +2,6 @@ import type {
   RetainedVolumeBindings,
   ServiceRow,
   ServiceSpec,
-  SwarmChange,
   VolumeBinding,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
@@ -13,17 +12,12 @@ import {
   omitStoreMetadata,
 } from "../../plan/index.ts";
 import { MAX_RETAINED_BINDINGS } from "../limits.ts";
+import type { Transaction } from "../transaction.ts";
 
-/**
- * Returns the change that saves a removed service's volume bindings, so that a recreated service
- * can find its data.
- */
-export function retainVolumeBindings(
-  { cluster }: SwarmView,
-  service: ServiceRow,
-): readonly SwarmChange[] {
-  if (cluster === undefined || service.volumeBindings === undefined || !isStateful(service))
-    return [];
+/** Saves a removed service's volume bindings, so that a recreated service can find its data. */
+export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void {
+  const { cluster } = tx.view;
+  if (cluster === undefined || service.volumeBindings === undefined || !isStateful(service)) return;
   const { Name, TaskTemplate } = service.spec;
   const newest = {
     serviceName: Name,
@@ -41,13 +35,7 @@ export function retainVolumeBindings(
     capacity -= size;
     retainedBindings.push(entry);
   }
-  return [
-    {
-      table: "clusters",
-      seen: cluster.modifyIndex,
-      put: { ...omitStoreMetadata(cluster), retainedBindings },
-    },
-  ];
+  tx.put("clusters", { ...omitStoreMetadata(cluster), retainedBindings });
 }
 
 /**

@@ -1,6 +1,12 @@
 import { diffTrees } from "../../../lib/util/cow-diff.ts";
 import { CowTree } from "../../../lib/util/cow-tree.ts";
-import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
+import {
+  isOnLostNode,
+  isTaskReady,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { shouldTaskRun } from "../../plan/index.ts";
 
@@ -70,7 +76,7 @@ export class TaskCounts {
     };
     if (status.state === "complete") counts.completed += by;
     else if (!isOnLostNode(task, node)) {
-      if (status.state === "running") counts.running += by;
+      if (isTaskReady(task)) counts.running += by;
       if (slot === 0 && shouldTaskRun(task))
         counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);
       if (counts.wantedByNode.get(nodeId) === 0) counts.wantedByNode.delete(nodeId);

@@ -1,89 +1,85 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import {
-  applyServiceSpecUpdate,
-  omitStoreMetadata,
-  type RevisionContext,
-  rollBackService,
-} from "../../plan/index.ts";
+import type { JsonValue } from "../../../lib/util/json.ts";
+import type { ContainerSpec, ServiceRow, ServiceSpec } from "../../../model/index.ts";
+import { ControlError } from "../../../model/index.ts";
+import { applyServiceSpecUpdate, type RevisionContext, rollBackService } from "../../plan/index.ts";
 import {
   buildResponse,
-  commitChanges,
   decodeBodyWithWarnings,
   type SwarmRequestContext,
   type SwarmRouteHandler,
 } from "../call.ts";
-import { internalError, outOfSequenceError, rpcError } from "../errors.ts";
+import { internalError } from "../engine-errors.ts";
+import { outOfSequenceError, preconditionError } from "../errors.ts";
+import { omitTaskMounts, serializeServiceSpec } from "../json/service.ts";
 import { generateServiceName } from "../names.ts";
+import { checkOwner } from "../ownership.ts";
 import { parseVersionParam } from "../query.ts";
 import { findService } from "../references.ts";
+import { decodeGoJson } from "../shapes/go-schema.ts";
 import { serviceSpec } from "../shapes/service.ts";
-import { checkServiceSpec } from "./checks.ts";
-import {
-  checkIngress,
-  checkNetworks,
-  checkSecretsAndConfigsExist,
-  checkServiceSizeLimits,
-} from "./cluster-checks.ts";
-import { resolveServiceNetworks, restrictToApiVersion, withPullOptions } from "./input.ts";
-import { checkLabels } from "./labels.ts";
-import { checkPorts } from "./ports.ts";
-import { checkProcessOptions } from "./process-options.ts";
+import { checkIngress } from "./cluster-checks.ts";
+import { resolveNetworks } from "./dependencies.ts";
+import { restrictToApiVersion, withPullOptions } from "./input.ts";
+import { mergeEdit } from "./merge.ts";
 import { normalizeServiceSpec } from "./spec.ts";
+import { checkServiceReferences, hasSameMode, reviseService, validateService } from "./write.ts";
 
 /** `POST /services/{id}/update` */
-export const updateService: SwarmRouteHandler = async (call) => {
-  const { view, request, context } = call;
-  const { value: body, warnings } = decodeBodyWithWarnings(call, serviceSpec);
+export const updateService: SwarmRouteHandler = (call) => {
+  const { view, request, context, tx } = call;
+  const { value: body, warnings: unknown } = decodeBodyWithWarnings(call, serviceSpec);
   const version = parseVersionParam(call, "service");
-  const input = normalizeServiceSpec(
-    resolveServiceNetworks(view, restrictToApiVersion(request.version, body)),
-    () => generateServiceName(context.platform.random),
+  const input = normalizeServiceSpec(restrictToApiVersion(request.version, body), () =>
+    generateServiceName(context.platform.random),
   );
+  const edited = resolveNetworks(view, input);
   const row = findService(view, call.id);
-  const spec = withPullOptions(input, getRegistryAuth(call, row));
+  checkOwner("service", row.spec);
+  const spec = withPullOptions(applyEdit(row.spec, edited), getRegistryAuth(call, row));
   const rollback = parseRollbackTarget(call);
-  validateUpdate(call, row, spec);
-  const allWarnings = [
-    ...warnings,
-    ...checkLabels(spec, context.platform.clock.wall(), row.spec.Labels),
-    ...checkProcessOptions(view, spec, row.spec),
-  ];
+  const warnings = [...unknown, ...validateService(tx, spec, row)];
+  checkServiceReferences(view, spec, { id: row.id, previous: row.spec });
+  checkImmutableFields(row, spec);
   if (!isCurrentVersion(row, version)) throw outOfSequenceError();
-  const revision = {
-    at: context.platform.clock.wall(),
-    listTasks: () => view.tasksOfService(row.id),
-  };
-  const next =
-    rollback === undefined
-      ? applyServiceSpecUpdate(row, spec, revision)
-      : applyRollback(row, rollback, revision);
-  checkIngress(view, next.spec);
-  await commitChanges(call, {
-    table: "services",
-    seen: row.modifyIndex,
-    put: { ...omitStoreMetadata(next), changedOn: row.modifyIndex },
+  reviseService(tx, row, (revision) => {
+    if (rollback === undefined) return applyServiceSpecUpdate(row, spec, revision);
+    const back = applyRollback(row, rollback, revision);
+    checkIngress(view, back.spec);
+    return back;
   });
-  return buildResponse(200, { Warnings: allWarnings.length === 0 ? null : allWarnings });
+  return buildResponse(200, { Warnings: warnings.length === 0 ? null : warnings });
 };
 
-function validateUpdate({ view }: SwarmRequestContext, row: ServiceRow, spec: ServiceSpec): void {
-  checkServiceSpec(spec);
-  checkServiceSizeLimits(view, spec);
-  checkNetworks(view, spec);
-  if (spec.EndpointSpec !== undefined && !deepEqual(spec.EndpointSpec, row.spec.EndpointSpec))
-    checkPorts(view, spec, row.id);
+/** Applies a Docker client's edit, and keeps the fields and mounts that Docker cannot express. */
+function applyEdit(stored: ServiceSpec, edited: ServiceSpec): ServiceSpec {
+  const shown = decodeGoJson(serviceSpec, serializeServiceSpec(stored) as unknown as JsonValue);
+  const visible = normalizeServiceSpec(shown.value, () => stored.Name);
+  const { PullOptions: _credentials, ...main } = stored.TaskTemplate.ContainerSpec ?? {};
+  const withMain = (spec: ServiceSpec, ContainerSpec: ContainerSpec): ServiceSpec => ({
+    ...spec,
+    TaskTemplate: { ...spec.TaskTemplate, ContainerSpec },
+  });
+  const merged = mergeEdit(withMain(stored, omitTaskMounts(main)), visible, edited);
+  const hidden = (main.Mounts ?? []).filter(({ Type }) => Type === "task");
+  const container = merged.TaskTemplate.ContainerSpec ?? {};
+  if (hidden.length === 0) return merged;
+  return withMain(merged, { ...container, Mounts: [...(container.Mounts ?? []), ...hidden] });
+}
+
+function checkImmutableFields(row: ServiceRow, spec: ServiceSpec): void {
   if (
     !deepEqual(spec.Networks, row.spec.Networks) &&
     deepEqual(spec.TaskTemplate.Networks, row.spec.TaskTemplate.Networks)
-  ) {
-    throw rpcError("Unimplemented", "networks must be migrated to TaskSpec before being changed");
-  }
-  checkSecretsAndConfigsExist(view, spec);
-  if (Object.keys(spec.Mode)[0] !== Object.keys(row.spec.Mode)[0])
-    throw rpcError("Unimplemented", "service mode change is not allowed");
+  )
+    throw new ControlError(
+      "unsupported",
+      "networks must be migrated to TaskSpec before being changed",
+    );
+  if (!hasSameMode(spec, row.spec))
+    throw new ControlError("unsupported", "service mode change is not allowed");
   if (spec.Name !== row.spec.Name)
-    throw rpcError("Unimplemented", "renaming services is not supported");
+    throw new ControlError("unsupported", "renaming services is not supported");
 }
 
 /**
@@ -126,8 +122,7 @@ function applyRollback(
 ): ServiceRow {
   const back = rollBackService(row, revision, to === "previous" ? undefined : to);
   if (back === undefined)
-    throw rpcError(
-      "FailedPrecondition",
+    throw preconditionError(
       `service ${row.id} does not have a ${to === "previous" ? "previous spec" : `version ${to}`}`,
     );
   return back;

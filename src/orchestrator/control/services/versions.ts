@@ -1,23 +1,18 @@
 import { omitStoreMetadata, promoteService } from "../../plan/index.ts";
-import { buildResponse, commitChanges, NO_CONTENT, type SwarmRouteHandler } from "../call.ts";
-import { rpcError } from "../errors.ts";
+import { buildResponse, NO_CONTENT, type SwarmRouteHandler } from "../call.ts";
+import { preconditionError } from "../errors.ts";
 import { serializeServiceVersions } from "../json/service.ts";
+import { checkOwner } from "../ownership.ts";
 import { findService } from "../references.ts";
 
 /** Handles `POST /services/{id}/promote`: resumes an update that paused after its canaries. */
-export const promoteServiceUpdate: SwarmRouteHandler = async (call) => {
+export const promoteServiceUpdate: SwarmRouteHandler = (call) => {
   const row = findService(call.view, call.id);
+  checkOwner("service", row.spec);
   if (row.updateStatus?.state !== "paused")
-    throw rpcError(
-      "FailedPrecondition",
-      `service ${row.spec.Name} has no update that waits to be promoted`,
-    );
+    throw preconditionError(`service ${row.spec.Name} has no update that waits to be promoted`);
   const promoted = promoteService(row, call.context.platform.clock.wall());
-  await commitChanges(call, {
-    table: "services",
-    seen: row.modifyIndex,
-    put: omitStoreMetadata(promoted),
-  });
+  call.tx.put("services", omitStoreMetadata(promoted));
   return NO_CONTENT;
 };
 

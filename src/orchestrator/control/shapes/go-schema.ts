@@ -20,6 +20,10 @@ export interface GoSchema<T> {
   readonly zero: T;
   /** Decodes a non-null value. Throws Docker's error on a type mismatch. */
   read(value: Exclude<JsonValue, null>, context: DecodeContext): T;
+  /** The fields of a struct. */
+  readonly fields?: ReadonlyMap<string, GoSchema<unknown>>;
+  /** The element type of a slice. */
+  readonly element?: GoSchema<unknown>;
 }
 
 /** The location of a value for Go-style errors: the innermost struct and the path from the root. */
@@ -75,6 +79,19 @@ export function decodeGoJson<T>(
   };
 }
 
+/** Returns a copy of a value with only the fields that the Go type has. */
+export function selectKnownFields<V>({ fields, element }: GoSchema<unknown>, value: V): V {
+  if (element?.fields !== undefined && Array.isArray(value))
+    return value.map((item: unknown) => selectKnownFields(element, item)) as V;
+  if (fields === undefined || typeof value !== "object" || value === null) return value;
+  const known: Record<string, unknown> = {};
+  for (const [name, member] of Object.entries(value)) {
+    const schema = fields.get(name);
+    if (schema !== undefined) known[name] = selectKnownFields(schema, member);
+  }
+  return known as V;
+}
+
 export function goStruct<M extends StructFields>(type: string, fields: M): GoSchema<Struct<M>> {
   const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
   const zero = Object.fromEntries(
@@ -86,6 +103,7 @@ export function goStruct<M extends StructFields>(type: string, fields: M): GoSch
   return {
     type,
     zero: zero as Struct<M>,
+    fields: new Map(Object.entries(fields).map(([name, field]) => [name, field.shape])),
     read(value, context) {
       if (!isJsonObject(value)) throw typeMismatchError(value, type, context);
       const found: Record<string, unknown> = { ...zero };
@@ -178,6 +196,7 @@ export function goSlice<T>(of: GoSchema<T>, type = `[]${of.type}`): GoSchema<rea
   return {
     type,
     zero: [],
+    element: of,
     read(value, context) {
       if (!isJsonArray(value)) throw typeMismatchError(value, type, context);
       return value.map((item) => (item === null ? of.zero : of.read(item, context)));

@@ -186,7 +186,7 @@ const networkAttachments = omitEmpty(
   ),
 );
 
-const taskSpec = goStruct("swarm.TaskSpec", {
+export const taskSpec = goStruct("swarm.TaskSpec", {
   ContainerSpec: optionalField(containerSpec),
   PluginSpec: optionalField(
     goStruct("runtime.PluginSpec", {
@@ -246,7 +246,7 @@ const updateConfig = goStruct("swarm.UpdateConfig", {
   Order: alwaysEmitted(goString()),
 });
 
-const endpointSpec = goStruct("swarm.EndpointSpec", {
+export const endpointSpec = goStruct("swarm.EndpointSpec", {
   Mode: omitEmpty(goString("swarm.ResolutionMode")),
   Ports: omitEmpty(
     goSlice(

@@ -47,6 +47,7 @@ const ROUTES = {
     PUT /v1/agent/service/register; PUT /v1/agent/check/register;
   `,
   admin: `
+    POST /v1/workload/apply; GET /v1/workload/namespace/*name;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;
     PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
@@ -87,6 +88,7 @@ const METHODS = {
   `,
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
+    Workload.Apply; Workload.List;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete;

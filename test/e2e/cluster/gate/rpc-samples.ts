@@ -46,6 +46,8 @@ export function buildRpcSample(
       deletion: {},
       target: { kind: "ConfigMap", namespace: "web", name: "web" },
     }),
+    apply: {},
+    ...(method === "Workload.List" && { namespace: "web" }),
     state: "any",
     order: "service",
     table: "aclTokens",

@@ -1,0 +1,69 @@
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { SchemaError } from "../../../lib/util/schema.ts";
+import { type ApplyRequest, applyRequestSchema, ControlError } from "../../../model/index.ts";
+import { decodeBody, jsonBody } from "../body.ts";
+import { HTTP_STATUS_BY_ERROR_CODE } from "../errors.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  writeOptions,
+} from "../reads.ts";
+import { NO_BODY, pathParam, type Route } from "../route.ts";
+import { jsonResponse, metaHeaders } from "../route-response.ts";
+
+/** Routes that read and change the workload model directly. */
+export const workloadRoutes: readonly Route[] = [
+  {
+    method: "POST",
+    path: "/v1/workload/apply",
+    description: "Create, update and remove the objects of a project in one transaction",
+    parameters: WRITE_PARAMETERS,
+    body: jsonBody(
+      "The specs in `services`, `networks`, `secrets`, `configs`, `volumes` and `routes`, and optionally `namespace`, `owner`, `remove` and `dryRun`",
+    ),
+    responses: {
+      200: "The action taken for each object, with warnings",
+      400: "The request is invalid, and nothing was changed",
+      409: "An object is in use or has another owner, and nothing was changed",
+    },
+    async handle(call, context) {
+      const result = await context.backend.call("Workload.Apply", {
+        apply: decodeBody(call.body, decodeApplyRequest, "invalid JSON: "),
+        options: writeOptions(call, context),
+      });
+      if ("value" in result) return jsonResponse(toJson(result.value));
+      const { code } = new ControlError(result.error.code, result.error.message);
+      return jsonResponse(toJson(result.error), [], HTTP_STATUS_BY_ERROR_CODE[code]);
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/workload/namespace/*name",
+    description: "List the objects and tasks of a namespace, without secret values",
+    parameters: [pathParam("name", "The namespace or Compose project"), ...READ_PARAMETERS],
+    body: NO_BODY,
+    responses: { 200: "A list of rows for each kind of object" },
+    async handle(call, context) {
+      const { value, meta } = await readBackend(call, context, "Workload.List", {
+        namespace: call.name,
+        options: readOptions(call, context),
+      });
+      return jsonResponse(toJson(value), metaHeaders(meta));
+    },
+  },
+];
+
+function decodeApplyRequest(body: JsonValue): ApplyRequest {
+  try {
+    return applyRequestSchema(body, "request");
+  } catch (error) {
+    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
+  }
+}
+
+function toJson(value: object): string {
+  return writeJson(value as JsonValue);
+}

@@ -1,0 +1,85 @@
+import {
+  type AppliedObject,
+  type ApplyRequest,
+  type ApplyResult,
+  OBJECT_KINDS,
+  type ObjectKind,
+  type Ownership,
+  type SwarmRows,
+} from "../../../model/index.ts";
+import { attributeErrors, badRequest } from "../errors.ts";
+import { MAX_APPLY_OBJECTS } from "../limits.ts";
+import { checkOwner, withOwnership } from "../ownership.ts";
+import { findByName } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+import { applyData, applyNetwork, applyRoute, applyVolume, type Outcome } from "./objects.ts";
+import { removeObject } from "./remove.ts";
+import { applyService, checkAppliedServices } from "./services.ts";
+
+type RowOf<Kind extends ObjectKind> = SwarmRows[`${Kind}s`];
+
+/** Adds the changes that a request needs to the transaction, and returns them as a plan. */
+export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResult {
+  checkRequest(request);
+  const { namespace, owner, remove = [] } = request;
+  const ownership: Ownership = {
+    ...(namespace !== undefined && { Namespace: namespace }),
+    ...(owner !== undefined && { Owner: owner }),
+  };
+  const applyAll = <Kind extends ObjectKind>(
+    kind: Kind,
+    specs: readonly RowOf<Kind>["spec"][] | undefined,
+    apply: (tx: Transaction, spec: RowOf<Kind>["spec"], stored?: RowOf<Kind>) => Outcome,
+  ): readonly AppliedObject[] =>
+    (specs ?? []).map((spec) =>
+      attributeErrors({ kind, name: spec.Name }, () => {
+        const stored = findByName(tx.view, kind, spec.Name);
+        if (stored !== undefined) checkOwner(kind, stored.spec, owner);
+        const outcome = apply(tx, withOwnership(spec, ownership, stored?.spec), stored);
+        return { kind, name: spec.Name, warnings: [], ...outcome };
+      }),
+    );
+  const removeAll = (...kinds: readonly ObjectKind[]): readonly AppliedObject[] =>
+    remove
+      .filter(({ kind }) => kinds.includes(kind))
+      .map((removal) => attributeErrors(removal, () => removeObject(tx, removal, owner)));
+
+  // Services are removed first to free their ports, and the objects that they use last.
+  const objects = [
+    ...removeAll("route", "service"),
+    ...applyAll("network", request.networks, applyNetwork),
+    ...applyAll("secret", request.secrets, applyData("secret")),
+    ...applyAll("config", request.configs, applyData("config")),
+    ...applyAll("volume", request.volumes, applyVolume),
+    ...applyAll("service", request.services, applyService),
+    ...applyAll("route", request.routes, applyRoute),
+    ...removeAll("network", "secret", "config", "volume"),
+  ];
+  checkAppliedServices(tx, objects);
+  const hideNewId = (object: AppliedObject): AppliedObject =>
+    object.action === "create" || object.action === "replace" ? { ...object, id: "" } : object;
+  return { objects: request.dryRun === true ? objects.map(hideNewId) : objects };
+}
+
+function checkRequest(request: ApplyRequest): void {
+  if (request.owner?.FrontEnd === "kubernetes")
+    throw badRequest("Kubernetes objects can only be changed through the Kubernetes API");
+  const objects = [
+    ...OBJECT_KINDS.flatMap((kind) =>
+      (request[`${kind}s`] ?? []).map(({ Name }) => ({ kind, name: Name })),
+    ),
+    ...(request.remove ?? []),
+  ];
+  if (objects.length > MAX_APPLY_OBJECTS)
+    throw badRequest(
+      `the request has ${objects.length} objects, but at most ${MAX_APPLY_OBJECTS} are allowed`,
+    );
+  const seen = new Set<string>();
+  for (const object of objects) {
+    const key = `${object.kind} ${object.name.toLowerCase()}`;
+    attributeErrors(object, () => {
+      if (seen.has(key)) throw badRequest(`${key} appears more than once in the request`);
+    });
+    seen.add(key);
+  }
+}

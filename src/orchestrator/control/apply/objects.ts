@@ -1,0 +1,124 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  type AppliedObject,
+  ControlError,
+  isPredefinedNetwork,
+  type NetworkRow,
+  type NetworkSpec,
+  newSwarmId,
+  OVERLAY_OPTIONS,
+  type RouteRow,
+  type RouteSpec,
+  type RowInput,
+  type SecretRow,
+  type SecretSpec,
+  type SwarmRows,
+  type VolumeRow,
+  type VolumeSpec,
+} from "../../../model/index.ts";
+import { omitStoreMetadata } from "../../plan/index.ts";
+import { checkDataSpec, type DataKind, insertData } from "../data.ts";
+import { invalidSpecError, preconditionError } from "../errors.ts";
+import { insertNetwork } from "../networks/create.ts";
+import { withOwnership } from "../ownership.ts";
+import { findByName } from "../references.ts";
+import { ensure } from "../services/container-checks.ts";
+import { checkEntryReference } from "../services/dependencies.ts";
+import { isHostName } from "../services/model-checks.ts";
+import type { Transaction } from "../transaction.ts";
+
+export type Outcome = Pick<AppliedObject, "id" | "action"> &
+  Partial<Pick<AppliedObject, "warnings">>;
+
+const NAME = /^[a-zA-Z0-9][\w.-]{0,252}$/;
+const NETWORK_SETTINGS = ["Driver", "Options", "Internal", "Attachable", "EnableIPv6"] as const;
+
+/** Creates a network, or updates its labels and owner. Its other settings cannot change. */
+export function applyNetwork(tx: Transaction, spec: NetworkSpec, stored?: NetworkRow): Outcome {
+  if (stored === undefined) return { ...insertNetwork(tx, spec), action: "create" };
+  const current = stored.spec;
+  if (current.Ingress || isPredefinedNetwork(stored))
+    throw new ControlError("reserved", `${spec.Name} is a pre-defined network`);
+  const isEncrypted = ({ Options }: NetworkSpec): boolean => OVERLAY_OPTIONS.encrypted in Options;
+  if ((spec.Internal && !current.Internal) || (isEncrypted(spec) && !isEncrypted(current)))
+    throw preconditionError(
+      `network ${spec.Name} exists and cannot be made internal or encrypted: remove it first`,
+    );
+  const changed = [
+    ...NETWORK_SETTINGS.filter((field) => !deepEqual(spec[field], current[field])),
+    ...(deepEqual(spec.IPAM?.Config ?? [], current.IPAM?.Config ?? []) ? [] : ["IPAM"]),
+  ];
+  const warning = `Network ${spec.Name} exists with different settings (${changed.join(", ")}); remove it to apply the new ones`;
+  return {
+    ...updateSpec(tx, "networks", stored, withOwnership({ ...current, Labels: spec.Labels }, spec)),
+    warnings: changed.length === 0 ? [] : [warning],
+  };
+}
+
+/** Returns the function that creates a secret or config, or updates its labels and entries. */
+export function applyData(kind: DataKind) {
+  return (tx: Transaction, spec: SecretSpec, stored?: SecretRow): Outcome => {
+    if (stored === undefined) return { id: insertData(tx, kind, spec), action: "create" };
+    checkDataSpec(kind, spec);
+    if (spec.Data !== stored.spec.Data || !deepEqual(spec.Templating, stored.spec.Templating))
+      throw invalidSpecError(
+        `the data of ${kind} ${spec.Name} cannot change: give the new version another name`,
+      );
+    return updateSpec(tx, `${kind}s`, stored, spec);
+  };
+}
+
+export function applyVolume(tx: Transaction, spec: VolumeSpec, stored?: VolumeRow): Outcome {
+  for (const name of [spec.Name, spec.LocalName ?? spec.Name])
+    ensure(NAME.test(name), `invalid volume name "${name}"`);
+  if (stored === undefined) return insert(tx, "volumes", spec);
+  if (stored.removing === true)
+    throw preconditionError(`volume ${spec.Name} is being removed: try again when it is gone`);
+  ensure(
+    spec.LocalName === stored.spec.LocalName && deepEqual(spec.Driver, stored.spec.Driver),
+    `the driver and local name of volume ${spec.Name} cannot change: remove the volume first`,
+  );
+  return updateSpec(tx, "volumes", stored, spec);
+}
+
+export function applyRoute(tx: Transaction, spec: RouteSpec, stored?: RouteRow): Outcome {
+  const { Name, Rules, Tls = [] } = spec;
+  ensure(NAME.test(Name), `invalid route name "${Name}"`);
+  for (const host of [...Rules.map(({ Host }) => Host), ...Tls.flatMap(({ Hosts }) => Hosts)])
+    ensure(host === "" || isHostName(host.replace(/^\*\./, "")), `invalid host "${host}"`);
+  for (const { Path, Match, Backend } of Rules) {
+    ensure(Match === "default" || Path.startsWith("/"), `path "${Path}" must start with a slash`);
+    const exists =
+      Backend.Kind === "service"
+        ? findByName(tx.view, "service", Backend.Name) !== undefined
+        : tx.view.idOf("endpoints", Backend.Name) !== undefined;
+    ensure(exists, `${Backend.Kind} not found: ${Backend.Name}`);
+  }
+  for (const { Secret } of Tls)
+    checkEntryReference(tx.view, spec, { Kind: "secret", Name: Secret });
+  return stored === undefined ? insert(tx, "routes", spec) : updateSpec(tx, "routes", stored, spec);
+}
+
+function insert(
+  tx: Transaction,
+  table: "volumes" | "routes",
+  spec: VolumeSpec | RouteSpec,
+): Outcome {
+  if (tx.view.idOf(table, spec.Name) !== undefined)
+    throw new ControlError("already-exists", `${spec.Name} exists with different letter case`);
+  const id = newSwarmId(tx.context.platform.random);
+  tx.put(table, { id, spec });
+  return { id, action: "create" };
+}
+
+function updateSpec<T extends "networks" | "secrets" | "configs" | "volumes" | "routes">(
+  tx: Transaction,
+  table: T,
+  stored: SwarmRows[T],
+  spec: SwarmRows[T]["spec"],
+): Outcome {
+  if (deepEqual(stored.spec, spec)) return { id: stored.id, action: "unchanged" };
+  const row: RowInput<SwarmRows[T]> = { ...omitStoreMetadata(stored), spec };
+  tx.put(table, row);
+  return { id: stored.id, action: "update" };
+}

@@ -1,0 +1,68 @@
+import type {
+  AppliedObject,
+  ObjectKind,
+  ObjectRemoval,
+  Owner,
+  SwarmRows,
+  VolumeRow,
+} from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { omitStoreMetadata } from "../../plan/index.ts";
+import { describeDataUse } from "../data.ts";
+import { preconditionError } from "../errors.ts";
+import { deleteNetwork, describeNetworkUse } from "../networks/remove.ts";
+import { checkOwner } from "../ownership.ts";
+import { findByName, listRows } from "../references.ts";
+import { usesVolume } from "../services/dependencies.ts";
+import { deleteService } from "../services/write.ts";
+import type { Transaction } from "../transaction.ts";
+
+interface Remover<Row> {
+  /** Returns why the object cannot be removed, or `undefined` if it is unused. */
+  readonly describeUse?: (view: SwarmView, row: Row) => string | undefined;
+  readonly remove: (tx: Transaction, row: Row) => void;
+}
+
+const REMOVERS: { readonly [Kind in ObjectKind]: Remover<SwarmRows[`${Kind}s`]> } = {
+  network: { describeUse: describeNetworkUse, remove: deleteNetwork },
+  secret: {
+    describeUse: (view, row) => describeDataUse(view, "secret", row),
+    remove: (tx, { id }) => tx.remove("secrets", id),
+  },
+  config: {
+    describeUse: (view, row) => describeDataUse(view, "config", row),
+    remove: (tx, { id }) => tx.remove("configs", id),
+  },
+  volume: { describeUse: describeVolumeUse, remove: deleteVolume },
+  service: { remove: deleteService },
+  route: { remove: (tx, { id }) => tx.remove("routes", id) },
+};
+
+export function removeObject<Kind extends ObjectKind>(
+  tx: Transaction,
+  { kind, name, ifUnused }: Omit<ObjectRemoval, "kind"> & { readonly kind: Kind },
+  owner: Owner | undefined,
+): AppliedObject {
+  const row = findByName(tx.view, kind, name);
+  if (row === undefined) return { kind, name, id: "", action: "unchanged", warnings: [] };
+  checkOwner(kind, row.spec, owner);
+  const remover = REMOVERS[kind];
+  const use = remover.describeUse?.(tx.view, row);
+  if (use === undefined) {
+    remover.remove(tx, row);
+    return { kind, name, id: row.id, action: "remove", warnings: [] };
+  }
+  if (ifUnused !== true) throw preconditionError(use);
+  return { kind, name, id: row.id, action: "unchanged", warnings: [use] };
+}
+
+function describeVolumeUse(view: SwarmView, { spec: { Name } }: VolumeRow): string | undefined {
+  const user = listRows(view.services).find(({ spec }) => usesVolume(spec.TaskTemplate, Name));
+  return user && `volume ${Name} is in use by service ${user.spec.Name}`;
+}
+
+/** The row of a bound volume stays until its node has deleted the data. */
+function deleteVolume(tx: Transaction, row: VolumeRow): void {
+  if (row.binding === undefined) tx.remove("volumes", row.id);
+  else tx.put("volumes", { ...omitStoreMetadata(row), removing: true });
+}

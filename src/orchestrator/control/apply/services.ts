@@ -1,0 +1,65 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  type AppliedObject,
+  type ServiceRow,
+  type ServiceSpec,
+  serviceSpecSchema,
+} from "../../../model/index.ts";
+import { applyServiceSpecUpdate } from "../../plan/index.ts";
+import { attributeErrors } from "../errors.ts";
+import { resolveFiles, resolveNetworks } from "../services/dependencies.ts";
+import {
+  checkServiceReferences,
+  deleteService,
+  hasSameMode,
+  inheritCredentials,
+  insertService,
+  reviseService,
+  validateService,
+} from "../services/write.ts";
+import type { Transaction } from "../transaction.ts";
+import type { Outcome } from "./objects.ts";
+
+export function applyService(tx: Transaction, input: ServiceSpec, stored?: ServiceRow): Outcome {
+  const resolved = resolveFiles(tx.view, resolveNetworks(tx.view, input));
+  const spec = stored === undefined ? resolved : inheritState(resolved, stored.spec);
+  const warnings = validateService(tx, spec, stored);
+  if (stored !== undefined && hasSameMode(stored.spec, spec)) {
+    // Decoding gives the stored spec the same defaults as the new one.
+    const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
+    if (!isUnchanged)
+      reviseService(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
+    return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings };
+  }
+  if (stored !== undefined) deleteService(tx, stored);
+  const created = insertService(tx, spec);
+  return {
+    id: created.id,
+    action: stored === undefined ? "create" : "replace",
+    warnings: [...warnings, ...created.warnings],
+  };
+}
+
+/**
+ * Checks the changed services against the final state, so that the order of the request does not
+ * matter and two services can exchange ports.
+ */
+export function checkAppliedServices(tx: Transaction, objects: readonly AppliedObject[]): void {
+  for (const object of objects) {
+    const row = object.kind === "service" ? tx.view.services.get(object.id) : undefined;
+    if (row === undefined || object.action === "unchanged") continue;
+    const previous = tx.base.services.get(row.id)?.spec;
+    attributeErrors(object, () =>
+      checkServiceReferences(tx.view, row.spec, { id: row.id, previous }),
+    );
+  }
+}
+
+/** Keeps the parts of a stored spec that a declarative file cannot know. */
+function inheritState(spec: ServiceSpec, stored: ServiceSpec): ServiceSpec {
+  const ForceUpdate = Math.max(spec.TaskTemplate.ForceUpdate, stored.TaskTemplate.ForceUpdate);
+  return inheritCredentials(
+    { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } },
+    stored,
+  );
+}

@@ -1,0 +1,47 @@
+import { ControlError, isPredefinedNetwork, type NetworkRow } from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { preconditionError } from "../errors.ts";
+import { checkOwner } from "../ownership.ts";
+import { listRows } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+
+export function deleteNetwork(tx: Transaction, network: NetworkRow): void {
+  const { spec, id } = network;
+  if (isPredefinedNetwork(network))
+    throw new ControlError(
+      "reserved",
+      `${spec.Name} is a pre-defined network and cannot be removed`,
+    );
+  checkOwner("network", spec);
+  const use = describeNetworkUse(tx.view, network);
+  if (use !== undefined) throw preconditionError(use);
+  tx.remove("networks", id);
+}
+
+/**
+ * Returns SwarmKit's error message for a network that is in use, or `undefined` if it is unused.
+ */
+export function describeNetworkUse(
+  view: SwarmView,
+  { id, spec, containers = [] }: NetworkRow,
+): string | undefined {
+  if (spec.Ingress) {
+    const user = listRows(view.services).find((service) =>
+      (service.spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"),
+    );
+    return user === undefined
+      ? undefined
+      : `ingress network cannot be removed because service ${user.id} depends on it`;
+  }
+  const attached = (networks: readonly { readonly Target?: string }[] = []): boolean =>
+    networks.some(({ Target }) => Target === id);
+  const service = listRows(view.services).find(
+    (row) => attached(row.spec.TaskTemplate.Networks) || attached(row.spec.Networks),
+  );
+  if (service !== undefined) return `network ${id} is in use by service ${service.id}`;
+  const [container] = containers;
+  if (container === undefined) return undefined;
+  const [name] = container.names ?? [];
+  const which = name === undefined ? "a container" : `container ${name}`;
+  return `network ${id} is in use by ${which} with the address ${container.address} on node ${container.nodeId}`;
+}

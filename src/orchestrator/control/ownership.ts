@@ -1,0 +1,43 @@
+import { ControlError, type ObjectKind, type Owner, type Ownership } from "../../model/index.ts";
+
+type OwnedSpec = Ownership & { readonly Name: string };
+
+/**
+ * Rejects a change to an object that Kubernetes manages, or that belongs to an owner other than
+ * `caller`. A caller without an owner, such as the Docker API, may change a Compose project.
+ */
+export function checkOwner(kind: ObjectKind, spec: OwnedSpec, caller?: Owner): void {
+  const { Owner: owner, Namespace: namespace, Name: name } = spec;
+  if (owner === undefined) return;
+  if (owner.FrontEnd === "kubernetes") {
+    const scope = namespace === undefined ? "" : ` in namespace ${namespace}`;
+    throw new ControlError(
+      "not-owner",
+      `${kind} ${name} is managed by Kubernetes ${owner.Kind} ${owner.Name}${scope}: use kubectl to change or remove it`,
+    );
+  }
+  if (caller !== undefined && !isSameOwner(owner, caller))
+    throw new ControlError(
+      "not-owner",
+      `${kind} ${name} belongs to ${owner.Kind} ${owner.Name}: remove it there, or use another name`,
+    );
+}
+
+export function isSameOwner(a: Owner | undefined, b: Owner | undefined): boolean {
+  return a?.FrontEnd === b?.FrontEnd && a?.Kind === b?.Kind && a?.Name === b?.Name;
+}
+
+/** Returns the spec with the namespace and owner of the first source that has them. */
+export function withOwnership<Spec extends Ownership>(
+  spec: Spec,
+  ...sources: readonly (Ownership | undefined)[]
+): Spec {
+  const { Namespace: _namespace, Owner: _owner, ...fields } = spec;
+  const namespace = sources.find((source) => source?.Namespace !== undefined)?.Namespace;
+  const owner = sources.find((source) => source?.Owner !== undefined)?.Owner;
+  return {
+    ...fields,
+    ...(namespace !== undefined && { Namespace: namespace }),
+    ...(owner !== undefined && { Owner: owner }),
+  } as Spec;
+}

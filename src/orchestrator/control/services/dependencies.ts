@@ -1,0 +1,144 @@
+import {
+  type ContainerSpec,
+  ControlError,
+  type DataReference,
+  listContainers,
+  mapTaskContainers,
+  type NetworkAttachmentConfig,
+  type ServiceSpec,
+  type TaskSpec,
+} from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { invalidSpecError } from "../errors.ts";
+import { isSameOwner } from "../ownership.ts";
+import { findByName, findNetwork, listRows } from "../references.ts";
+
+/** Returns the spec with `change` applied to each of its containers. */
+export function mapContainers(
+  spec: ServiceSpec,
+  change: (container: ContainerSpec) => ContainerSpec,
+): ServiceSpec {
+  return { ...spec, TaskTemplate: mapTaskContainers(spec.TaskTemplate, change) };
+}
+
+/** Replaces network names with IDs. The service-level list applies only if the task has none. */
+export function resolveNetworks(view: SwarmView, spec: ServiceSpec): ServiceSpec {
+  const resolve = (attachment: NetworkAttachmentConfig): NetworkAttachmentConfig => {
+    const name = attachment.Target ?? "";
+    const network = findNetwork(view, name);
+    if (network === undefined) throw new ControlError("unresolved", `network ${name} not found`);
+    return { ...attachment, Target: network.id };
+  };
+  const { TaskTemplate: task, Networks: legacy } = spec;
+  if (task.Networks !== undefined)
+    return { ...spec, TaskTemplate: { ...task, Networks: task.Networks.map(resolve) } };
+  return legacy === undefined ? spec : { ...spec, Networks: legacy.map(resolve) };
+}
+
+/** Fills in the IDs of the secrets and configs that a spec refers to by name only. */
+export function resolveFiles(view: SwarmView, spec: ServiceSpec): ServiceSpec {
+  const findId = (kind: "secret" | "config", name: string): string => {
+    const row = findByName(view, kind, name);
+    if (row === undefined) throw invalidSpecError(`${kind} not found: ${name}`);
+    return row.id;
+  };
+  return mapContainers(spec, (container) => {
+    const secrets = container.Secrets?.map((secret) => ({
+      ...secret,
+      SecretID: secret.SecretID || findId("secret", secret.SecretName),
+    }));
+    const configs = container.Configs?.map((config) => ({
+      ...config,
+      ConfigID: config.ConfigID || findId("config", config.ConfigName),
+    }));
+    return {
+      ...container,
+      ...(secrets && { Secrets: secrets }),
+      ...(configs && { Configs: configs }),
+    };
+  });
+}
+
+/** Lists the secrets or configs that a task mounts as single files. */
+export function listFileReferences(
+  task: TaskSpec,
+  kind: "secret" | "config",
+): readonly { readonly id: string; readonly name: string }[] {
+  return listContainers(task).flatMap(({ Secrets = [], Configs = [] }) =>
+    kind === "secret"
+      ? Secrets.map(({ SecretID, SecretName }) => ({ id: SecretID, name: SecretName }))
+      : Configs.map(({ ConfigID, ConfigName }) => ({ id: ConfigID, name: ConfigName })),
+  );
+}
+
+/** Lists a task's references to secrets and configs that have entries. */
+export function listEntryReferences(task: TaskSpec): readonly DataReference[] {
+  const containers = listContainers(task);
+  const sources = [
+    ...containers.flatMap(({ EnvSources = [] }) => EnvSources),
+    ...(task.Volumes ?? []).flatMap(({ Files = [] }) => Files),
+  ];
+  return [
+    ...sources.flatMap(({ Data }) => Data ?? []),
+    ...containers.flatMap(({ PullSecrets = [] }) => PullSecrets),
+  ];
+}
+
+/** Reports whether a task mounts the volume object with this name. */
+export function usesVolume({ Volumes = [] }: TaskSpec, name: string): boolean {
+  return Volumes.some(
+    ({ Persistent }) =>
+      Persistent?.Name.toLowerCase() ===
+      (Persistent?.PerSlot === true ? name.replace(/-\d+$/, "") : name).toLowerCase(),
+  );
+}
+
+/** Checks that the secrets, configs and volumes of a service exist and that it may use them. */
+export function checkDataReferences(view: SwarmView, spec: ServiceSpec): void {
+  const task = spec.TaskTemplate;
+  for (const kind of ["secret", "config"] as const) {
+    const missing = listFileReferences(task, kind).filter(({ id, name }) => {
+      const found = view[`${kind}s`].get(id)?.spec;
+      return found?.Name !== name || found.Entries !== undefined;
+    });
+    const names = missing.map(({ name }) => name).join(", ");
+    if (missing.length > 0)
+      throw invalidSpecError(`${kind}${missing.length === 1 ? "" : "s"} not found: ${names}`);
+  }
+  for (const reference of listEntryReferences(task)) checkEntryReference(view, spec, reference);
+  if (task.Volumes === undefined) return;
+  const volumes = listRows(view.volumes).filter((row) => usesVolume(task, row.spec.Name));
+  const foreign = volumes.find((row) => row.spec.Owner?.FrontEnd === "kubernetes");
+  if (foreign !== undefined)
+    throw invalidSpecError(`volume ${foreign.spec.Name} is managed by Kubernetes`);
+  for (const { Persistent: volume } of task.Volumes)
+    if (volume && volume.PerSlot !== true && !findByName(view, "volume", volume.Name))
+      throw invalidSpecError(`volume not found: ${volume.Name}`);
+}
+
+/**
+ * Checks that an object with entries exists and has the same owner as its user. Even an optional
+ * reference needs its object, because another owner could otherwise create it later.
+ */
+export function checkEntryReference(
+  view: SwarmView,
+  { Owner }: Pick<ServiceSpec, "Owner">,
+  { Kind, Name }: DataReference,
+): void {
+  const found = findByName(view, Kind, Name)?.spec;
+  if (found?.Entries === undefined || !isSameOwner(found.Owner, Owner))
+    throw invalidSpecError(`${Kind} not found: ${Name}`);
+}
+
+/** Rejects dependencies that lead back to the service, since none of its tasks could start. */
+export function checkDependencyCycle(view: SwarmView, spec: ServiceSpec): void {
+  const paths = new Map([[spec, [spec.Name]]]);
+  for (const [current, path] of paths) {
+    for (const { Service } of current.DependsOn ?? []) {
+      if (Service === spec.Name)
+        throw invalidSpecError(`dependency cycle: ${[...path, Service].join(" -> ")}`);
+      const next = findByName(view, "service", Service)?.spec;
+      if (next !== undefined && !paths.has(next)) paths.set(next, [...path, Service]);
+    }
+  }
+}

@@ -1,0 +1,107 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  ControlError,
+  listContainers,
+  newSwarmId,
+  type ServiceRow,
+  type ServiceSpec,
+} from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
+import { checkOwner } from "../ownership.ts";
+import type { Transaction } from "../transaction.ts";
+import { checkServiceSpec, isJob } from "./checks.ts";
+import { checkIngress, checkNetworks, checkServiceSizeLimits } from "./cluster-checks.ts";
+import { checkDataReferences, checkDependencyCycle, mapContainers } from "./dependencies.ts";
+import { checkLabels } from "./labels.ts";
+import { checkPorts } from "./ports.ts";
+import { checkProcessOptions } from "./process-options.ts";
+import { inheritVolumeBindings, retainVolumeBindings } from "./retained-bindings.ts";
+
+/**
+ * Validates a spec whose references are resolved, and returns warnings. `stored` is the service
+ * being updated. The checks run in SwarmKit's order, because the first error is the one returned.
+ */
+export function validateService(
+  tx: Transaction,
+  spec: ServiceSpec,
+  stored?: ServiceRow,
+): readonly string[] {
+  const { view } = tx;
+  checkServiceSpec(spec);
+  const warnings = [
+    ...checkLabels(spec, tx.now, stored?.spec.Labels),
+    ...checkProcessOptions(view, spec, stored?.spec),
+  ];
+  checkServiceSizeLimits(view, spec);
+  checkNetworks(view, spec);
+  return warnings;
+}
+
+/** Checks a spec against the other services, and against the objects that it refers to. */
+export function checkServiceReferences(
+  view: SwarmView,
+  spec: ServiceSpec,
+  { id, previous }: { readonly id: string; readonly previous?: ServiceSpec | undefined },
+): void {
+  if (!deepEqual(spec.EndpointSpec, previous?.EndpointSpec)) checkPorts(view, spec, id);
+  checkIngress(view, spec);
+  checkDataReferences(view, spec);
+  checkDependencyCycle(view, spec);
+}
+
+/** Adds a new service to the transaction. */
+export function insertService(
+  tx: Transaction,
+  spec: ServiceSpec,
+): { readonly id: string; readonly warnings: readonly string[] } {
+  if (tx.view.idOf("services", spec.Name) !== undefined)
+    throw new ControlError(
+      "already-exists",
+      `name conflicts with an existing object: service ${spec.Name} already exists`,
+    );
+  const inherited = inheritVolumeBindings(tx.view, spec);
+  const id = newSwarmId(tx.context.platform.random);
+  tx.put("services", {
+    id,
+    spec,
+    specIndex: 0,
+    previousSpec: undefined,
+    previousSpecIndex: undefined,
+    endpoint: { spec: {}, ports: [], virtualIps: [] },
+    updateStatus: undefined,
+    job: isJob(spec) ? { iteration: 0, startedAt: tx.now } : undefined,
+    versions: [],
+    ...inherited.row,
+  });
+  return { id, warnings: inherited.warnings };
+}
+
+/** Stores the result of a user's change, which makes earlier versions of the service stale. */
+export function reviseService(
+  tx: Transaction,
+  row: ServiceRow,
+  revise: (revision: RevisionContext) => ServiceRow,
+): void {
+  const next = revise({ at: tx.now, listTasks: () => tx.base.tasksOfService(row.id) });
+  tx.put("services", { ...omitStoreMetadata(next), changedOn: row.modifyIndex });
+}
+
+export function deleteService(tx: Transaction, row: ServiceRow): void {
+  checkOwner("service", row.spec);
+  retainVolumeBindings(tx, row);
+  tx.remove("services", row.id);
+}
+
+export function hasSameMode(a: ServiceSpec, b: ServiceSpec): boolean {
+  return Object.keys(a.Mode)[0] === Object.keys(b.Mode)[0];
+}
+
+/** Copies registry credentials to the containers that have none, since reads never return them. */
+export function inheritCredentials(spec: ServiceSpec, from: ServiceSpec): ServiceSpec {
+  const previous = listContainers(from.TaskTemplate);
+  return mapContainers(spec, (container) => {
+    const { PullOptions } = previous.find(({ Name }) => Name === container.Name) ?? {};
+    return PullOptions === undefined ? container : { PullOptions, ...container };
+  });
+}

@@ -1,0 +1,135 @@
+import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
+import type { RowInput, SwarmChange, SwarmRows, SwarmTable } from "../../model/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { outOfSequenceError } from "./errors.ts";
+import { grantsHostPrivileges } from "./host-privileges.ts";
+import { MAX_ATTEMPTS } from "./limits.ts";
+import { checkMetadataSize } from "./metadata-size.ts";
+
+type Row = SwarmRows[Exclude<SwarmTable, "resources">];
+
+/** Throws `permission-denied` unless the caller has the `host` ACL rule. */
+export type HostCheck = () => void;
+
+/** Collects the changes of one request, so that they are validated and written together. */
+export class Transaction {
+  readonly context: OrchestratorContext;
+  /** The stored state at the start of the transaction. */
+  readonly base: SwarmView;
+  /** The changes by table and ID. A later change to a row replaces an earlier one. */
+  readonly #changes = new Map<string, SwarmChange>();
+  /** The IDs of changed rows by table and lowercase name, or `undefined` for a removed row. */
+  readonly #names = new Map<string, string | undefined>();
+  readonly #trees = new Map<SwarmTable, CowTree<Row>>();
+  /** Changes that `#view` does not reflect yet. Most requests never read their own writes. */
+  readonly #unapplied: SwarmChange[] = [];
+  readonly #commitHooks: (() => Promise<void>)[] = [];
+  #view: SwarmView;
+
+  constructor(context: OrchestratorContext) {
+    this.context = context;
+    this.base = context.view();
+    this.#view = {
+      ...this.base,
+      idOf: (table, name) => {
+        const key = nameKey(table, name);
+        return this.#names.has(key) ? this.#names.get(key) : this.base.idOf(table, name);
+      },
+    };
+  }
+
+  /** The state with this transaction's changes, except those to tasks and resources. */
+  get view(): SwarmView {
+    for (const change of this.#unapplied.splice(0)) this.#applyToView(change);
+    return this.#view;
+  }
+
+  get now(): number {
+    return this.context.platform.clock.wall();
+  }
+
+  put<T extends SwarmTable>(table: T, row: RowInput<SwarmRows[T]>): void {
+    const { id } = row as RowInput<Row>;
+    const change = { table, seen: this.#getVersion(table, id), put: row } as SwarmChange;
+    checkMetadataSize(this.base, change);
+    this.#add(id, change);
+  }
+
+  remove(table: SwarmTable, id: string): void {
+    this.#add(id, { table, seen: this.#getVersion(table, id), delete: id });
+  }
+
+  afterCommit(hook: () => Promise<void>): void {
+    this.#commitHooks.push(hook);
+  }
+
+  /** Checks the `host` rule against the rows that are about to be stored. */
+  authorize(checkHost: HostCheck | undefined): void {
+    const changes = [...this.#changes.values()];
+    if (changes.some((change) => grantsHostPrivileges(this, change))) checkHost?.();
+  }
+
+  /** Writes all changes atomically. Returns false if a concurrent write changed one of the rows. */
+  async commit(): Promise<boolean> {
+    if (this.#changes.size === 0) return true;
+    const { conflicts } = await this.context.write([...this.#changes.values()], { whole: true });
+    if (conflicts.length > 0) return false;
+    for (const hook of this.#commitHooks) await hook();
+    return true;
+  }
+
+  #add(id: string, change: SwarmChange): void {
+    this.#changes.set(`${change.table} ${id}`, change);
+    this.#unapplied.push(change);
+  }
+
+  #getVersion(table: SwarmTable, id: string): number {
+    const row = table === "clusters" ? this.base.cluster : this.base[table].get(id);
+    return row?.modifyIndex ?? 0;
+  }
+
+  #applyToView(change: SwarmChange): void {
+    if (change.table === "tasks" || change.table === "resources") return;
+    const metadata = { createIndex: 0, modifyIndex: change.seen ?? 0, createdAt: 0, updatedAt: 0 };
+    if (change.table === "clusters") {
+      if ("put" in change) this.#view = { ...this.#view, cluster: { ...metadata, ...change.put } };
+      return;
+    }
+    const tree = this.#trees.get(change.table) ?? copyTree<Row>(this.base[change.table]);
+    this.#trees.set(change.table, tree);
+    if ("put" in change) {
+      tree.set(change.put.id, { ...metadata, ...change.put });
+      this.#names.set(nameKey(change.table, change.put.spec.Name), change.put.id);
+    } else {
+      const spec = tree.delete(change.delete)?.spec ?? {};
+      if ("Name" in spec) this.#names.set(nameKey(change.table, String(spec.Name)), undefined);
+    }
+    this.#view = { ...this.#view, [change.table]: tree.freeze() };
+  }
+}
+
+/** Runs `decide` and commits its changes. After a conflict, runs it again on the new state. */
+export async function runTransaction<T>(
+  context: OrchestratorContext,
+  { checkHost, dryRun = false }: { checkHost: HostCheck | undefined; dryRun?: boolean },
+  decide: (tx: Transaction) => T | Promise<T>,
+): Promise<T> {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const tx = new Transaction(context);
+    const result = await decide(tx);
+    tx.authorize(checkHost);
+    if (dryRun || (await tx.commit())) return result;
+  }
+  throw outOfSequenceError();
+}
+
+function nameKey(table: SwarmTable, name = ""): string {
+  return `${table} ${name.toLowerCase()}`;
+}
+
+function copyTree<R>(rows: FrozenTree<R>): CowTree<R> {
+  const tree = new CowTree<R>();
+  for (const [id, row] of rows.entries()) tree.set(id, row);
+  return tree;
+}

@@ -27,7 +27,13 @@ export async function readBodyWithDnsServers(
   const body = parseJsonBody(bytes);
   const host = isJsonObject(body) ? body["HostConfig"] : undefined;
   if (!isJsonObject(body) || !isJsonObject(host) || !isMissing(host["Dns"])) return bytes;
-  const servers = await getResolvers(engine, host["NetworkMode"]);
+  const config = body["NetworkingConfig"];
+  const endpoints = isJsonObject(config) ? config["EndpointsConfig"] : undefined;
+  const networks = [host["NetworkMode"], ...Object.keys(isJsonObject(endpoints) ? endpoints : {})];
+  const resolvers = await Promise.all(
+    [...new Set(networks)].map((name) => getResolvers(engine, name)),
+  );
+  const servers = [...new Set(resolvers.flat())];
   return servers.length === 0
     ? bytes
     : Buffer.from(writeJson({ ...body, HostConfig: { ...host, Dns: servers } }));

@@ -76,7 +76,11 @@ export async function proxyToEngine(
   response.writeHead(
     message.statusCode ?? 502,
     message.statusMessage,
-    filterHeaders(message.rawHeaders),
+    // Headers that the agent has set take precedence over the engine's.
+    filterHeaders(
+      message.rawHeaders,
+      new Set([...HOP_BY_HOP_HEADERS, ...response.getHeaderNames()]),
+    ),
   );
   response.flushHeaders();
   // Let the client see that the response is truncated.

@@ -21,6 +21,7 @@ import {
   withVisibleEngine,
   withVisibleEvents,
 } from "./host-access.ts";
+import type { LocalSwarm } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
 import { isLogsRequest, serveLogs } from "./logs/serve.ts";
 import { handleNetworkRequest, isNetworkRequest } from "./networks.ts";
@@ -58,6 +59,8 @@ export async function serveEngineRequest(
   const sendOptions = { serverInfo: info, version: target.version };
   try {
     await authorizeEngineCaller(context, request);
+    if (target.path === "/_ping")
+      response.setHeader("Swarm", formatSwarmStatus(context.port.state()));
     if (isHandledByAgent(method, target.path)) {
       const versionError = checkApiVersion(target, info);
       const result =
@@ -216,6 +219,11 @@ function checkApiVersion(
     400,
     `client version ${version} is too old. Minimum supported API version is ${minVersion}, please upgrade your client to a newer version`,
   );
+}
+
+/** Returns the `Swarm` header of `/_ping`, from which the Docker CLI decides which commands to list. */
+function formatSwarmStatus({ state, manager }: LocalSwarm): string {
+  return state === "active" ? `active/${manager ? "manager" : "worker"}` : state;
 }
 
 /** Responds to `/_ping`, which clients use to negotiate the API version. */

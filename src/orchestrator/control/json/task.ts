@@ -8,6 +8,8 @@ import { serializePorts, serializeTaskSpec } from "./service.ts";
 /** Serializes a task for `GET /tasks/{id}`. */
 export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
   const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);
+  // Docker numbers the slots of a job from 0, and its CLI waits for those numbers.
+  const slot = row.jobIteration === undefined ? row.slot : Math.max(0, row.slot - 1);
   const networks = row.networks.flatMap(({ networkId, addresses }) => {
     const network = view.networks.get(networkId);
     return network === undefined
@@ -19,7 +21,7 @@ export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<st
     Labels: {},
     Spec: spec,
     ServiceID: row.serviceId,
-    ...omitZeroValues({ Slot: row.slot, NodeID: row.nodeId }),
+    ...omitZeroValues({ Slot: slot, NodeID: row.nodeId }),
     Status: statusJson(row),
     DesiredState: row.desiredState,
     ...omitEmptyList("NetworksAttachments", networks),

@@ -4,6 +4,8 @@ import type { ContainerSpecInput, MountInput } from "../shapes/service.ts";
 
 const MOUNT_TYPES = ["bind", "volume", "tmpfs", "npipe"];
 const PROPAGATIONS = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
+const SECCOMP_MODES = ["default", "unconfined", "custom"] as const;
+const APPARMOR_MODES = ["default", "disabled"] as const;
 const ISOLATIONS = ["process", "hyperv"];
 
 /**
@@ -28,6 +30,10 @@ export function normalizeContainerSpec(input: ContainerSpecInput): ContainerSpec
 
 function normalizeMount(input: MountInput): Mount {
   const { Type, Consistency: _, BindOptions, VolumeOptions, ...rest } = input;
+  if (BindOptions?.ReadOnlyForceRecursive === true)
+    throw badRequest("BindOptions.ReadOnlyForceRecursive is not supported: remove the option");
+  if (input.TmpfsOptions?.Options !== undefined)
+    throw badRequest("TmpfsOptions.Options is not supported: remove the option");
   const type = Type === undefined ? "bind" : parseEnum(MOUNT_TYPES, Type, "MountType");
   const bind = BindOptions === undefined ? undefined : normalizeBindOptions(BindOptions);
   return {
@@ -41,13 +47,19 @@ function normalizeMount(input: MountInput): Mount {
 function normalizeBindOptions({
   Propagation,
   NonRecursive,
+  CreateMountpoint,
 }: NonNullable<MountInput["BindOptions"]>): Mount["BindOptions"] | undefined {
-  if (Propagation === undefined && NonRecursive !== true) return undefined;
+  if (Propagation === undefined && NonRecursive !== true && CreateMountpoint !== true)
+    return undefined;
   const propagation =
     Propagation === undefined
       ? "rprivate"
       : parseEnum(PROPAGATIONS, Propagation, "MountPropagation");
-  return { Propagation: propagation, ...(NonRecursive === true ? { NonRecursive } : {}) };
+  return {
+    Propagation: propagation,
+    ...(NonRecursive === true ? { NonRecursive } : {}),
+    ...(CreateMountpoint === true && { CreateMountpoint }),
+  };
 }
 
 function validateConfigReference(
@@ -60,10 +72,13 @@ function validateConfigReference(
   return input;
 }
 
-/** Validates the privileges and returns both fields, using `null` for an unset one. */
+/** Validates the privileges. As in Docker, an unset credential spec or context is `null`. */
 function normalizePrivileges({
   CredentialSpec,
   SELinuxContext,
+  Seccomp,
+  AppArmor,
+  NoNewPrivileges,
 }: NonNullable<ContainerSpecInput["Privileges"]>): Privileges {
   if (CredentialSpec !== undefined) {
     const sources = (["Config", "File", "Registry"] as const)
@@ -83,11 +98,24 @@ function normalizePrivileges({
         `invalid CredentialSpec: cannot specify both ${sources.slice(0, -1).join(", ")}, and ${last} credential specs`,
       );
   }
-  return { CredentialSpec: CredentialSpec ?? null, SELinuxContext: SELinuxContext ?? null };
+  return {
+    CredentialSpec: CredentialSpec ?? null,
+    SELinuxContext: SELinuxContext ?? null,
+    ...(Seccomp && {
+      Seccomp: {
+        ...Seccomp,
+        Mode: parseEnum(SECCOMP_MODES, Seccomp.Mode ?? "default", "seccomp mode"),
+      },
+    }),
+    ...(AppArmor && {
+      AppArmor: { Mode: parseEnum(APPARMOR_MODES, AppArmor.Mode ?? "default", "AppArmor mode") },
+    }),
+    ...(NoNewPrivileges === true && { NoNewPrivileges }),
+  };
 }
 
-function parseEnum(words: readonly string[], input: string, what: string): string {
-  const word = input.toLowerCase();
-  if (!words.includes(word)) throw badRequest(`invalid ${what}: "${input}"`);
+function parseEnum<W extends string>(words: readonly W[], input: string, what: string): W {
+  const word = words.find((known) => known === input.toLowerCase());
+  if (word === undefined) throw badRequest(`invalid ${what}: "${input}"`);
   return word;
 }

@@ -16,11 +16,11 @@ import { generateServiceName } from "../names.ts";
 import { checkOwner } from "../ownership.ts";
 import { parseVersionParam } from "../query.ts";
 import { findService } from "../references.ts";
-import { decodeGoJson } from "../shapes/go-schema.ts";
+import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
 import { serviceSpec } from "../shapes/service.ts";
 import { checkIngress } from "./cluster-checks.ts";
 import { resolveNetworks } from "./dependencies.ts";
-import { restrictToApiVersion, withPullOptions } from "./input.ts";
+import { isOlderApiVersion, restrictToApiVersion, withPullOptions } from "./input.ts";
 import { mergeEdit } from "./merge.ts";
 import { normalizeServiceSpec } from "./spec.ts";
 import { checkServiceReferences, hasSameMode, reviseService, validateService } from "./write.ts";
@@ -36,7 +36,10 @@ export const updateService: SwarmRouteHandler = (call) => {
   const edited = resolveNetworks(view, input);
   const row = findService(view, call.id);
   checkOwner("service", row.spec);
-  const spec = withPullOptions(applyEdit(row.spec, edited), getRegistryAuth(call, row));
+  const spec = withPullOptions(
+    applyEdit(row.spec, edited, request.version),
+    getRegistryAuth(call, row),
+  );
   const rollback = parseRollbackTarget(call);
   const warnings = [...unknown, ...validateService(tx, spec, row)];
   checkServiceReferences(view, spec, { id: row.id, previous: row.spec });
@@ -51,9 +54,12 @@ export const updateService: SwarmRouteHandler = (call) => {
   return buildResponse(200, { Warnings: warnings.length === 0 ? null : warnings });
 };
 
-/** Applies a Docker client's edit, and keeps the fields and mounts that Docker cannot express. */
-function applyEdit(stored: ServiceSpec, edited: ServiceSpec): ServiceSpec {
-  const shown = decodeGoJson(serviceSpec, serializeServiceSpec(stored) as unknown as JsonValue);
+/** Applies a Docker client's edit, and keeps the fields and mounts that its API version lacks. */
+function applyEdit(stored: ServiceSpec, edited: ServiceSpec, version: string): ServiceSpec {
+  const known = selectKnownFields(serviceSpec, serializeServiceSpec(stored), (since) =>
+    isOlderApiVersion(version, since),
+  );
+  const shown = decodeGoJson(serviceSpec, known as unknown as JsonValue);
   const visible = normalizeServiceSpec(shown.value, () => stored.Name);
   const { PullOptions: _credentials, ...main } = stored.TaskTemplate.ContainerSpec ?? {};
   const withMain = (spec: ServiceSpec, ContainerSpec: ContainerSpec): ServiceSpec => ({

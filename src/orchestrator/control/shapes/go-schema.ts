@@ -24,6 +24,8 @@ export interface GoSchema<T> {
   readonly fields?: ReadonlyMap<string, GoSchema<unknown>>;
   /** The element type of a slice. */
   readonly element?: GoSchema<unknown>;
+  /** The API version that added the field, if it is later than 1.41. */
+  readonly since?: string;
 }
 
 /** The location of a value for Go-style errors: the innermost struct and the path from the root. */
@@ -79,15 +81,28 @@ export function decodeGoJson<T>(
   };
 }
 
-/** Returns a copy of a value with only the fields that the Go type has. */
-export function selectKnownFields<V>({ fields, element }: GoSchema<unknown>, value: V): V {
+/** Marks the type of a field that was added in a later API version than 1.41. */
+export function addedIn<T>(since: string, schema: GoSchema<T>): GoSchema<T> {
+  return { ...schema, since };
+}
+
+/**
+ * Returns a copy of a value with only the fields that the Go type has. `isTooNew` also excludes the
+ * fields of some API versions.
+ */
+export function selectKnownFields<V>(
+  { fields, element }: GoSchema<unknown>,
+  value: V,
+  isTooNew?: (since: string) => boolean,
+): V {
   if (element?.fields !== undefined && Array.isArray(value))
-    return value.map((item: unknown) => selectKnownFields(element, item)) as V;
+    return value.map((item: unknown) => selectKnownFields(element, item, isTooNew)) as V;
   if (fields === undefined || typeof value !== "object" || value === null) return value;
   const known: Record<string, unknown> = {};
   for (const [name, member] of Object.entries(value)) {
     const schema = fields.get(name);
-    if (schema !== undefined) known[name] = selectKnownFields(schema, member);
+    if (schema === undefined || (schema.since !== undefined && isTooNew?.(schema.since))) continue;
+    known[name] = selectKnownFields(schema, member, isTooNew);
   }
   return known as V;
 }

@@ -1,7 +1,9 @@
 import {
+  addedIn,
   alwaysEmitted,
   type Decoded,
   goBool,
+  goBytes,
   goDuration,
   goFloat32,
   goInteger,
@@ -15,7 +17,7 @@ import {
 
 /**
  * Request body schemas for services, matching the fields, types and `omitempty` tags of Docker API
- * 1.41.
+ * 1.52.
  */
 const strings = goSlice(goString());
 const labels = goMap(goString());
@@ -31,6 +33,7 @@ const healthcheck = goStruct("container.HealthConfig", {
   Interval: omitEmpty(goDuration),
   Timeout: omitEmpty(goDuration),
   StartPeriod: omitEmpty(goDuration),
+  StartInterval: omitEmpty(addedIn("1.44", goDuration)),
   Retries: omitEmpty(goInteger("int")),
 });
 
@@ -44,11 +47,14 @@ const mount = goStruct("mount.Mount", {
     goStruct("mount.BindOptions", {
       Propagation: omitEmpty(goString("mount.Propagation")),
       NonRecursive: omitEmpty(goBool),
+      CreateMountpoint: omitEmpty(addedIn("1.42", goBool)),
+      ReadOnlyForceRecursive: omitEmpty(addedIn("1.44", goBool)),
     }),
   ),
   VolumeOptions: optionalField(
     goStruct("mount.VolumeOptions", {
       NoCopy: omitEmpty(goBool),
+      Subpath: omitEmpty(addedIn("1.45", goString())),
       Labels: omitEmpty(labels),
       DriverConfig: optionalField(
         goStruct("mount.Driver", { Name: omitEmpty(goString()), Options: omitEmpty(labels) }),
@@ -59,6 +65,7 @@ const mount = goStruct("mount.Mount", {
     goStruct("mount.TmpfsOptions", {
       SizeBytes: omitEmpty(goInteger("int64")),
       Mode: omitEmpty(goInteger("uint32", "fs.FileMode")),
+      Options: omitEmpty(addedIn("1.46", goSlice(strings))),
     }),
   ),
 });
@@ -98,6 +105,22 @@ const privileges = goStruct("swarm.Privileges", {
       Level: alwaysEmitted(goString()),
     }),
   ),
+  Seccomp: optionalField(
+    addedIn(
+      "1.44",
+      goStruct("swarm.SeccompOpts", {
+        Mode: omitEmpty(goString("swarm.SeccompMode")),
+        Profile: omitEmpty(goBytes),
+      }),
+    ),
+  ),
+  AppArmor: optionalField(
+    addedIn(
+      "1.44",
+      goStruct("swarm.AppArmorOpts", { Mode: omitEmpty(goString("swarm.AppArmorMode")) }),
+    ),
+  ),
+  NoNewPrivileges: omitEmpty(addedIn("1.44", goBool)),
 });
 
 const containerSpec = goStruct("swarm.ContainerSpec", {
@@ -133,6 +156,7 @@ const containerSpec = goStruct("swarm.ContainerSpec", {
   Sysctls: omitEmpty(labels),
   CapabilityAdd: omitEmpty(strings),
   CapabilityDrop: omitEmpty(strings),
+  OomScoreAdj: omitEmpty(addedIn("1.46", goInteger("int64"))),
   Ulimits: omitEmpty(
     goSlice(
       goStruct("units.Ulimit", {
@@ -174,6 +198,8 @@ const resources = goStruct("swarm.ResourceRequirements", {
       GenericResources: omitEmpty(goSlice(genericResource)),
     }),
   ),
+  SwapBytes: optionalField(addedIn("1.52", goInteger("int64"))),
+  MemorySwappiness: optionalField(addedIn("1.52", goInteger("int64"))),
 });
 
 const networkAttachments = omitEmpty(

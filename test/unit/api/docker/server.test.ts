@@ -11,6 +11,13 @@ const text = async (socket: AsyncIterable<unknown>): Promise<string> => {
 };
 
 describe("engine API", () => {
+  it("reports the node's role in the Swarm header of a ping", async () => {
+    await using api = await Door.open();
+    assert.equal((await api.send("HEAD", "/_ping")).headers["swarm"], "active/manager");
+    api.swarm.local = { ...api.swarm.local, state: "inactive" };
+    assert.equal((await api.send("GET", "/_ping")).headers["swarm"], "inactive");
+  });
+
   it("forwards cluster requests to the leader with version, query, body and credentials", async () => {
     await using api = await Door.open();
     const { status, json, headers } = await api.send("POST", "/v1.40/services/create?x=1", {

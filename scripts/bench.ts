@@ -92,7 +92,8 @@ const seconds = Number(options.seconds ?? (options.page ? 1 : 2));
 const figures = new BenchResults();
 const page = options.page ? new ResultsPage({ contestants, figures, rounds, seconds }) : undefined;
 if (page !== undefined) {
-  // Node reads these certificates at every start, which a default installation does not do.
+  // Node loads any extra CA certificates on every start. Unset the variable so that startup times
+  // match a default installation.
   delete process.env["NODE_EXTRA_CA_CERTS"];
   // Also runs after a signal or an uncaught error, so that an interrupted run keeps its results.
   process.once("exit", () => page.write());

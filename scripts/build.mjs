@@ -47,11 +47,13 @@ const [cli, library] = await Promise.all([
   build({
     ...options,
     entryPoints: { cli: "src/cli/main.ts" },
-    // V8 validates a code cache by the source's length only, so a name must never be reused.
+    // Include a content hash in the file name, because V8 checks only the source length when it
+    // validates a code cache.
     entryNames: "[name]-[hash]",
     outExtension: { ".js": ".cjs" },
     format: "cjs",
-    // Drops the comments: one character outside Latin-1 would double the memory of the source.
+    // Strip comments, because a single non-Latin-1 character doubles the memory that V8 uses for
+    // the source.
     minifyWhitespace: true,
     lineLimit: 120,
     supported: { "dynamic-import": false },

@@ -1,8 +1,7 @@
-// npm runs this after an install in a checkout, before packing, and when the project is installed
-// from a git URL. Builds dist/ with its types and the manual page.
+// Builds dist/, including type declarations and the man page. npm runs this script after an install
+// in a checkout, before packing, and when installing from a git URL.
 //
-// The build tools are missing after an install with --omit=dev. They are installed for the build
-// then, and removed again.
+// If the build tools are missing because of --omit=dev, they are installed temporarily.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -15,7 +15,7 @@ Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) and sen
 catalog, queries, and reads of all of it. Compares every answer, and over a whole walk the order of all indexes. Prints what led to a difference.
 With --neighbours it sends, instead, bodies that are one field away from good ones: each field of what is registered, in every type of JSON.`;
 const STEPS_SHOWN = 15;
-/** Placeholder for any index from before the walk. */
+/** Placeholder for any Raft index that predates the current test run. */
 const OLD = 2;
 
 const { values } = parseArgs({
@@ -32,7 +32,7 @@ class Side {
   readonly server: ServerProcess;
   /** ID of the most recently created session, initially a nonexistent ID. */
   session = "00000000-0000-0000-0000-000000000000";
-  /** Highest index from before the walk. */
+  /** The highest Raft index before the current test run started. */
   mark = 0;
 
   constructor(server: ServerProcess) {
@@ -142,8 +142,8 @@ async function startServer(program: string): Promise<Side> {
 }
 
 /**
- * Runs one walk. Returns the first difference with the preceding steps, or `undefined` if there is
- * none.
+ * Sends one random request sequence to both servers. Returns the first mismatch and the requests
+ * that led to it, or `undefined` if all responses match.
  */
 async function runWalk(seed: number, ours: Side, theirs: Side): Promise<string | undefined> {
   await Promise.all([ours.begin(String(seed)), theirs.begin(String(seed))]);

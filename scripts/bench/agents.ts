@@ -81,7 +81,7 @@ async function measureLifecycle(
       "ms",
       await measureRestart(agent),
     );
-    await sleep(4_000); // as above
+    await sleep(4_000); // Wait for the initial sync (random delay of up to 3 s).
     note(
       `node removed from the catalog, agent started: ${SERVICES} services there, to the last`,
       "ms",

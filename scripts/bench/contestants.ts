@@ -21,8 +21,8 @@ export interface BenchContext {
   readonly figures: BenchResults;
   readonly loader: Loader;
   /**
-   * Whether the run generates the benchmark page. Servers then use their default settings, and
-   * sections run a shorter selection of their workloads.
+   * Whether this run generates docs/benchmarks.md. If so, servers use their default settings and
+   * each section runs fewer workloads.
    */
   readonly page: boolean;
   readonly rounds: number;
@@ -46,7 +46,10 @@ const CONFIG = {
   enable_debug: true,
 };
 
-/** Keeps only the connection limit. `undefined` removes a setting that test clusters add. */
+/**
+ * Server settings for `--page` runs: the defaults plus a higher connection limit. `undefined`
+ * removes a setting that test clusters add.
+ */
 const PAGE_CONFIG = { limits: CONFIG.limits, performance: undefined, autopilot: undefined };
 
 /** Starts one cluster per contestant, calls `use`, then stops the clusters. */

@@ -178,7 +178,8 @@ export function etcdStreamed(
     ...Buffer.from(key),
   ]);
   stream.write(Buffer.concat(Array<Buffer>(count).fill(create)));
-  onEach(stream, key, onChange); // Only events contain the key.
+  // The key appears only in change events, so each match is one event.
+  onEach(stream, key, onChange);
   return () => session.destroy();
 }
 

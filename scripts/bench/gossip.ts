@@ -14,7 +14,9 @@ const FAILED = 4;
 /** Both programs report metrics for the last complete 10-second interval. */
 const METRICS_SECONDS = 10;
 
-/** A contestant's pool: three servers and some clients, with the timing of a LAN. */
+/**
+ * The gossip pool of one program under test: three servers and several clients, with LAN timing.
+ */
 interface GossipPool extends Contestant {
   readonly agents: readonly ServerProcess[];
   readonly clients: readonly ServerProcess[];

@@ -91,7 +91,8 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
         );
       });
     }
-    // Consul has no watch streams, so the page would have nothing to compare them with.
+    // Skip the single-stream variant in `--page` runs, because Consul has no equivalent to compare
+    // with.
     for (const onOneStream of bench.page ? [false] : [false, true]) {
       await alternate((bench.page ? 1 : 2) * bench.rounds + 1, stores, async (store, round) => {
         const news = await store.news(onOneStream);

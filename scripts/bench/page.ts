@@ -16,7 +16,10 @@ export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
   waiting: "Blocking queries, three servers",
 };
 
-/** The rows that the README shows. The list is fixed, so it does not depend on which side wins. */
+/**
+ * The results shown in the README. The list is fixed so that the selection cannot favor either
+ * program.
+ */
 const HEADLINES = [
   "KV write, 64 connections",
   "KV read, 64 connections",
@@ -125,7 +128,7 @@ export class ResultsPage {
 
   #renderHeadlines(): readonly string[] {
     const results = this.#run.figures.all();
-    // A missing headline stays in the table as a row without figures.
+    // If a result is missing, keep its row in the table with empty values.
     const rows = HEADLINES.map(
       (name): BenchResult =>
         results.find((result) => result.name === name) ?? {
@@ -163,7 +166,10 @@ function renderRow({ name, unit, better, ours, theirs }: BenchResult): string {
   return `| ${cells.join(" | ")} | ${nameWinner(advantage)} |`;
 }
 
-/** Names the program that is ahead, given the factor by which Kvorum is better. */
+/**
+ * Returns the label of the winning program, or "Tie". `advantage` is the factor by which Kvorum
+ * outperforms Consul.
+ */
 function nameWinner(advantage: number): string {
   if (Number.isNaN(advantage)) return "Not measured";
   if (advantage >= TIE_FACTOR) return "Kvorum";

@@ -1,7 +1,7 @@
-// Helper process of the published-port benchmark. `serve HOST` responds to every request and
-// streams data on the next port. `agent HOST SERVER` and `kernel HOST SERVER` forward published
-// ports to it over that data path. `know HOST` loads 10,000 tasks and reports the
-// cost.
+// Helper process for the published-port benchmark. \n`serve HOST` runs a web server, plus a bulk
+// download server on the next port. \n`agent HOST SERVER` and `kernel HOST SERVER` forward
+// published ports to that server, through the agent's proxy or the kernel respectively. \n`know
+// HOST` loads a routing table of 10,000 tasks and reports the cost.
 import { createServer } from "node:net";
 import { type TrafficPath, TrafficRouter } from "../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";

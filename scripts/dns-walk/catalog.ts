@@ -1,6 +1,9 @@
 import type { Rng } from "../walk/rng.ts";
 
-/** Catalog contents for one walk, in Consul's JSON format, and the names to query. */
+/**
+ * The catalog contents for one randomized test run, in Consul's JSON format, and the names to
+ * query.
+ */
 export interface WalkCatalog {
   readonly registrations: readonly object[];
   readonly queries: readonly object[];

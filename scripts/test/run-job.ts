@@ -20,7 +20,7 @@ export interface TestResult {
 export interface JobResult {
   readonly job: Job;
   readonly tests: readonly TestResult[];
-  /** Whatever the process wrote to stdout and stderr. */
+  /** The combined stdout and stderr of the process. */
   readonly output: string;
   readonly seconds: number;
 }

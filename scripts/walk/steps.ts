@@ -1,8 +1,8 @@
 import { Rng } from "./rng.ts";
 
 /**
- * One request of a walk. `SESSION` in the path or body is replaced by the server's most recent
- * session ID.
+ * One request in a random test sequence. `SESSION` in the path or body is replaced by the server's
+ * most recent session ID.
  */
 export interface Step {
   readonly method: "GET" | "PUT" | "DELETE" | "POST";

@@ -108,8 +108,8 @@ async function runLeaf(
 }
 
 /**
- * Suggests the same subcommand in the other of the `service` and `services` groups, which are
- * easily confused and have no subcommand in common.
+ * Suggests `services` if the user typed `service` by mistake, and vice versa. The two groups have
+ * no subcommands in common.
  */
 function suggestOtherGroup(group: string, subcommand: string): string | undefined {
   const other = { service: "services", services: "service" }[group] ?? "";

@@ -2,12 +2,15 @@ import { Timer } from "../lib/platform/index.ts";
 import { formatDurationMs } from "../lib/util/duration.ts";
 import type { Terminal } from "./command.ts";
 
-/** Time to flush output after an orderly stop, before open connections are abandoned. */
+/**
+ * Time allowed for flushing output after a graceful stop. The process then exits even if
+ * connections are still open.
+ */
 const LINGER_MS = 2_000;
 
 /**
- * Ends the agent's process if stopping takes too long, whatever it is waiting for. The timers do
- * not keep the process alive. Acknowledged writes are already on disk, so exiting is safe.
+ * Forces the agent process to exit if shutdown takes too long. This is safe because acknowledged
+ * writes are already on disk. The timers do not keep the process alive.
  */
 export class ShutdownDeadline {
   readonly #timeoutMs: number;

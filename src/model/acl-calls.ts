@@ -70,8 +70,8 @@ export type BindingRuleInput = Omit<RowInput<AclBindingRuleRow>, "bindType"> & {
 };
 
 /**
- * An ACL write request. `isNew` requires that the row does not exist yet. If the ID matches an
- * existing row, its other fields are replaced.
+ * A request to create or update an ACL object. If the ID matches an existing object, that object is
+ * replaced. If `isNew` is set, the token must not exist yet.
  */
 export type AclWrite =
   | { readonly kind: "token"; readonly isNew: boolean; readonly token: AclTokenInput }

@@ -173,9 +173,9 @@ export const RPC_METHODS = {
   "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
 
   /**
-   * Registers a node, service or checks. A node's own agent passes removal cutoffs in `heeds` to
-   * avoid recreating deregistered entries, and the response lists the entries that were skipped.
-   * Other callers get an empty response.
+   * Registers a node, service or checks. During anti-entropy, the node's agent passes cutoff
+   * timestamps in `heeds`. Entries that were deregistered after their cutoff are skipped and listed
+   * in the response. Other callers get an empty response.
    */
   "Catalog.Register": defineWriteMethod(
     {
@@ -186,10 +186,10 @@ export const RPC_METHODS = {
     returns<RemovedCatalogIds | undefined>(),
   ),
   /**
-   * Removes the service or check if `serviceId` or `checkId` is set, and otherwise the node and
-   * everything on it. `byOwner` means that the node's own agent has already dropped the entry. A
-   * removal by any other caller is permanent: the agent restores the entry only if it is registered
-   * there again.
+   * Deregisters a service or check if `serviceId` or `checkId` is set, and otherwise the node and
+   * everything on it. The node's agent sets `byOwner` when it has already removed the entry
+   * locally. A removal by any other caller is permanent: anti-entropy restores the entry only if it
+   * is registered with the agent again.
    */
   "Catalog.Deregister": defineWriteMethod(
     { node: text, serviceId: text, checkId: text, byOwner: optional(flag) },

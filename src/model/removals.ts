@@ -24,9 +24,9 @@ interface Times {
 export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
 
 /**
- * Translates an agent's cutoffs to the leader's clock, which stamps removals. `sentAt` is the
- * agent's time when it sent them (older agents send none), and `now` is the leader's time. Only the
- * age of each cutoff counts, so an offset between the two clocks has no effect.
+ * Converts an agent's cutoff timestamps to the leader's clock, which is used for deregistration
+ * times. This cancels out clock skew between the two. `sentAt` is the agent's time when it sent the
+ * request (older agents omit it), and `now` is the leader's current time.
  */
 export function translateCutoffs(
   cutoffs: RemovalCutoffs,
@@ -57,8 +57,8 @@ export interface RemovedCatalogIds {
 }
 
 /**
- * A tombstone for a service or check (the other ID is empty) that was permanently removed from the
- * catalog. Its agent may not know about the removal yet.
+ * A tombstone for a service or check that was permanently removed from the catalog, possibly
+ * without its agent's knowledge. Only one of `serviceId` and `checkId` is set.
  */
 export interface RemovalTombstone {
   readonly node: string;

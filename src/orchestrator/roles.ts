@@ -48,8 +48,8 @@ async function tryWrite(
 }
 
 /**
- * Returns the role changes to write. If an agent changed role without a request, its operator
- * restarted it that way, so the node's spec follows.
+ * Returns the role changes to write. An unrequested role change means that the operator restarted
+ * the agent in the new role, so the node's spec is updated to match.
  */
 function planRoles(
   nodes: readonly NodeRow[],

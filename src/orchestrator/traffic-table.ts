@@ -36,7 +36,10 @@ interface Entry {
 export class TrafficTable {
   readonly #entries = new Map<string, Entry>();
   readonly #history = new TrafficHistory();
-  /** Tasks that are being drained regardless of their rows, with the version that removed each. */
+  /**
+   * Maps each draining task to the table version that removed it. These tasks get no traffic,
+   * whatever their stored state.
+   */
   readonly #leaving = new Map<string, number>();
   /** Responses cached by version, since most nodes request the same one. */
   readonly #responses = new Map<string, Omit<TrafficChanges, "seen">>();

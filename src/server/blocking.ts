@@ -50,7 +50,10 @@ class Waiter<T> {
   readonly result: Later<Indexed<T>>;
   readonly requirement: BlockingQueryRequirement | undefined;
   readonly generation: number;
-  /** The index when the wait began. A lower index means that the data was deleted. */
+  /**
+   * The result's index when the wait began. If a later read returns a lower index, the data was
+   * deleted.
+   */
   readonly startIndex: number;
   readonly lock: LockWait | undefined;
   armed: Disposable | undefined;

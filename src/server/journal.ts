@@ -67,8 +67,8 @@ export async function readJournal(
   { journal, access, platform: { clock } }: ServerContext,
   request: MethodRequest<"Journal.Read">,
 ): Promise<JournalPage> {
-  // An event reveals its key's name, so it requires `list` access unless the request names exactly
-  // that key.
+  // A KV event reveals the key's name, so it requires `list` access unless the client requested
+  // that exact key.
   const keyAccess = (what: JournalPayload): "read" | "list" =>
     access.settings.needsKeyList && what.kind === "key" && what.key !== request.key
       ? "list"

@@ -89,8 +89,9 @@ export const RECONCILE_PAUSE_FACTOR = 4;
  */
 export const RECONCILE_BATCH_SIZE = 64;
 /**
- * In each window, the leader marks at most this fraction of members as failed, but always allows
- * the minimum count. Mass failures are usually transient.
+ * Rate limit for marking members as failed, because mass failures are usually transient. In each
+ * window, the leader marks at most `MASS_FAILURE_FRACTION` of the members or
+ * `MASS_FAILURE_MIN_COUNT` members, whichever is greater.
  */
 export const MASS_FAILURE_FRACTION = 0.25;
 export const MASS_FAILURE_MIN_COUNT = 8;
@@ -103,8 +104,8 @@ export const MEMBER_CHECK_INTERVAL_MS = 1_000;
  */
 export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
 /**
- * A member's tasks are rescheduled once this many peers have suspected it for this long. This is
- * about the time that gossip needs to declare a member dead in a small pool. In a pool of
+ * How long a member must be suspected, and by how many peers, before its tasks are rescheduled. The
+ * delay is about the time that gossip needs to declare a member dead in a small pool. In a pool of
  * thousands, gossip needs three times as long.
  */
 export const SUSPECT_RESCHEDULE_DELAY_MS = 5_000;
@@ -122,8 +123,8 @@ export const UNRESPONSIVE_SERVER_MS = 2_000;
  */
 export const DEAD_SERVER_TIMEOUT_MS = 72 * 3_600_000;
 /**
- * When gossip is enabled, autopilot removes a failed server after this long, since gossip detects
- * if it returns. Consul's autopilot checks every 10 s.
+ * How long autopilot waits before removing a failed server when gossip is enabled. The timeout can
+ * be short because gossip detects a server that comes back. Consul's autopilot checks every 10 s.
  */
 export const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
 /**

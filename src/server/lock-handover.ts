@@ -24,9 +24,10 @@ interface ReleasedLock {
 }
 
 /**
- * Hands a released lock over fairly and avoids a thundering herd, which dominated the cost with
- * eight contenders. The longest waiter is notified first and may try before the previous holder.
- * Other waiters are notified shortly afterwards, or at the next release.
+ * Hands over a released lock fairly. The client that has waited longest is notified first, and may
+ * try to acquire the lock before the previous holder. Other waiters are notified shortly afterward,
+ * or at the next release. This avoids a thundering herd, which was the dominant cost with eight
+ * contending clients.
  */
 export class LockHandover {
   readonly #clock: Clock;

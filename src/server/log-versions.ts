@@ -4,8 +4,8 @@ import type { ServerStats } from "../model/index.ts";
 import { FIRST_RECORDED_VERSION, LOG_VERSION, type StateStore } from "./state/index.ts";
 
 /**
- * Tracks the log version that the leader may write. The version is part of the replicated state
- * and never falls, so a server that is down does not hold back features that are already in use.
+ * Tracks the log format version that the leader may write. The version is replicated and never
+ * decreases, so features that are already in use stay available while a server is down.
  */
 export class LogVersionTracker implements Disposable {
   readonly #state: Pick<StateStore, "clusterVersion">;
@@ -23,7 +23,8 @@ export class LogVersionTracker implements Disposable {
   ) {
     this.#state = state;
     const reset = (): void => {
-      // A server may have been downgraded under another leader.
+      // Discard the previous result, because a server may have been downgraded while another server
+      // was the leader.
       this.#reported = 0;
       this.endNegotiation();
       if (raft.status().role !== "leader" || state.clusterVersion >= LOG_VERSION) return;
@@ -46,8 +47,8 @@ export class LogVersionTracker implements Disposable {
   }
 
   /**
-   * Pending while a new leader polls the servers' versions for the first time, because the common
-   * version may be about to increase.
+   * A promise that is pending while a new leader first polls the servers for their versions. Until
+   * it resolves, the version that the leader may write can still increase.
    */
   get negotiation(): Promise<void> | undefined {
     return this.#negotiation;

@@ -144,9 +144,9 @@ export class ReadRouter {
   }
 
   /**
-   * Wraps a read with ACL filtering, expression filtering and pagination. Results are cached across
-   * tokens. With ACLs enabled, instance pages are not cached, because pagination happens after ACL
-   * filtering; only the underlying read is.
+   * Wraps a read with ACL filtering, expression filtering and pagination. Cached results are shared
+   * between tokens. With ACLs enabled, pages of instances depend on the token, so only the
+   * unpaginated read is cached.
    */
   #withAclAndSelection<M extends ReadMethodName>(
     method: M,

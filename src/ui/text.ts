@@ -47,7 +47,7 @@ export function formatBytes(bytes: number): string {
       : bytes < 1e6
         ? [bytes / 1_000, "kilobyte"]
         : [bytes / 1e6, "megabyte"];
-  // Only the long form of the byte unit has a plural.
+  // Spell out "bytes", because the short form of that unit is not pluralized.
   const unitDisplay = unit === "byte" ? "long" : "short";
   return new Intl.NumberFormat(language, {
     style: "unit",

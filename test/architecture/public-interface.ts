@@ -31,7 +31,7 @@ export function listEngineRoutes(handlers: object): readonly string[] {
 export function listSettings({ kinds, aliases }: KeySchema, prefix = ""): readonly string[] {
   const listNested = (kind: SettingKind, path: string): readonly string[] => {
     if ("of" in kind) return listNested(kind.of, path);
-    // A sidecar is a service again, which would recurse forever.
+    // A sidecar has the same schema as a service, so descending into it would recurse forever.
     return kind.kind === "object" && !path.endsWith(".sidecar_service")
       ? listSettings(kind.keys(), `${path}.`)
       : [];

@@ -11,8 +11,8 @@ type CatalogRows = {
 };
 
 /**
- * Everything that the log and snapshots store, by the root of its field paths. Rows in batch
- * commands are listed once, under their table.
+ * The types stored in the log and in snapshots, keyed by the first segment of their field paths.
+ * Rows in batch commands are listed only once, under their table.
  */
 export type StoredTypes = Omit<CommandBodies, BatchCommand> &
   ObjectRows &

@@ -13,7 +13,7 @@ for (const file of await loadScenarios<Scenario>("consul")) {
 // The scenarios of a group share their agents and run one after the other. They mostly wait.
 describe("recorded responses of Consul 1.8.7", { concurrency: 2 }, () => {
   for (const files of groups.values()) {
-    describe(`on the agents of ${files[0]?.id}`, { concurrency: 1 }, () => {
+    describe(`scenarios that share agents with ${files[0]?.id}`, { concurrency: 1 }, () => {
       let agents: Agents | undefined;
       after(() => agents?.stop());
 

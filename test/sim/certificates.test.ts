@@ -104,7 +104,7 @@ class CertificateWorld {
 }
 
 describe("certificates in virtual time", () => {
-  it("are renewed halfway, and take a new --cert-expiry at the next renewal", async () => {
+  it("are renewed at half their lifetime and use a changed --cert-expiry from the next renewal", async () => {
     const world = await CertificateWorld.start(4 * HOUR_MS);
     world.lifetimeMs = HOUR_MS;
     for (const [minutes, issued] of [
@@ -133,7 +133,7 @@ describe("certificates in virtual time", () => {
     [170, true],
     [190, false],
   ] as const)
-    it(`${comesBack ? "are" : "are not"} renewed for a worker that slept for ${days} days`, async () => {
+    it(`${comesBack ? "are" : "are not"} renewed for a worker that was suspended for ${days} days`, async () => {
       const world = await CertificateWorld.start(90 * 24 * HOUR_MS);
       world.worker.stall(days * 24 * HOUR_MS + MINUTE_MS);
       await world.run(days * 24 * HOUR_MS);

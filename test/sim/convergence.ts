@@ -27,7 +27,7 @@ export function isConverged(
     return false;
   return leader.configuration.servers.every(({ id }) => {
     const server = servers.find((one) => one.id === id);
-    // Replaced while a request to add it again was in flight.
+    // The server was replaced while a request to re-add it was in flight.
     if (server === undefined) return true;
     const status = server.raft?.status();
     return (

@@ -8,7 +8,10 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { cannotRun } from "./missing.ts";
 
-/** The commits of earlier releases, oldest first. The position is the release's log version. */
+/**
+ * The commits of earlier releases, oldest first. Each commit's array index is the log version of
+ * that release.
+ */
 export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
 export type OldBuild = (typeof OLD_BUILDS)[number];
 

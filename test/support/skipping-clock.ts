@@ -11,7 +11,10 @@ interface Timer {
   readonly fire: () => void;
 }
 
-/** Skipped per poll: small enough for in-process requests to finish well before they time out. */
+/**
+ * Time to fast-forward on each poll. It is small enough for in-process requests to finish well
+ * before they time out.
+ */
 const STEP_MS = 250;
 
 /** A real clock that a test can fast-forward, for code that does real I/O and has long timers. */

@@ -215,7 +215,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
         if (queryNumber !== this.#queryNumber) return;
         if (minIndex === 0 || this.#options.acl === undefined)
           return this.#onResponse(response, began);
-        // A blocking query keeps the permissions that it began with, which may be revoked by now.
+        // Reauthorize the token, because its permissions may have been revoked while the query was
+        // blocked.
         this.#mustReauthorize = true;
         this.#fetching = false;
         this.#fetch(began);

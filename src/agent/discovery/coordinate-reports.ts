@@ -19,7 +19,8 @@ export interface CoordinateReporterOptions {
 }
 
 /**
- * Periodically sends this node's network coordinate to the servers, for use by `near` and `rtt`.
+ * Periodically sends this node's network coordinate to the servers. The `near` query parameter and
+ * the `rtt` command use these coordinates.
  */
 export class CoordinateReporter implements Disposable {
   readonly #options: CoordinateReporterOptions;

@@ -20,8 +20,9 @@ export class ScriptsDisabledError extends KvorumError {
 export interface DefinitionFailure {
   readonly message: string;
   /**
-   * Whether the error aborts agent startup, as in Consul. An unusable address, an invalid status
-   * and a check whose service may yet be restored from disk are not fatal.
+   * Whether the error aborts agent startup. As in Consul, these errors are not fatal: an unusable
+   * address, an invalid status, and a check for an unknown service (which may still be restored
+   * from disk).
    */
   readonly isFatal: boolean;
 }

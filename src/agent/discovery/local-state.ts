@@ -17,10 +17,11 @@ interface Entry<T> {
   /** Whether the catalog's copy matches the local one. */
   readonly inSync: boolean;
   /**
-   * The removal cutoff (see `RemovalCutoffs`): if the entry was deregistered from the catalog after
-   * this time, the agent drops it instead of registering it again. A new entry ignores all
-   * removals, and a synced entry honors all of them. The cutoff is a real timestamp only if the
-   * entry was restored from disk or a write got no response.
+   * The removal cutoff (see `RemovalCutoffs`). If the entry was deregistered from the catalog after
+   * this time, the agent deletes it locally instead of re-registering it.
+   *
+   * A new entry ignores all deregistrations, and a synced entry honors all of them. The value is an
+   * actual timestamp only if the entry was restored from disk or a catalog write got no response.
    */
   readonly heeds: number;
   /** Unix time in milliseconds. */

@@ -159,8 +159,8 @@ function toCacheResult<M extends CachedMethod>(
   entry: CacheEntry<M>,
   hit: boolean,
 ): CacheResult<MethodResponse<M>> {
-  // The response was either cached or awaited. It is `undefined` only for a prepared query that
-  // does not exist.
+  // The entry always has a response at this point. The response is `undefined` only if a prepared
+  // query does not exist.
   return { response: entry.response as MethodResponse<M>, hit, ageMs: entry.ageMs };
 }
 

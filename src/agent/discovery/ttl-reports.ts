@@ -9,7 +9,7 @@ interface Report {
   readonly output: string;
 }
 
-/** An update from before the last restart that has not expired. */
+/** An unexpired TTL check update, restored from disk after an agent restart. */
 export interface RestoredTtlReport extends Report {
   readonly checkId: string;
   readonly remainingMs: number;

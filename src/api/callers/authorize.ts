@@ -6,9 +6,12 @@ import { matchesAnySubnet, type Subnet } from "../../lib/util/subnet.ts";
 import { ANONYMOUS_SECRET } from "../../model/index.ts";
 import { findUntrustedSite, type TrustedSites } from "./browser.ts";
 
-/** What a privileged route requires of its caller. Every level excludes untrusted web pages. */
+/**
+ * The privilege level that a route requires of its caller. All levels reject requests from
+ * untrusted web pages.
+ */
 export type Privilege =
-  /** No further requirement. */
+  /** Allows any caller except untrusted web pages. */
   | "client"
   /**
    * For routes that register health checks. As in Consul, a CORS header of `*` allows requests from
@@ -57,7 +60,8 @@ export async function authorizeCaller(
   { request, privilege, token }: CallerRequest,
 ): Promise<void> {
   const aclsDecide = policy.aclsDenyByDefault && privilege !== "bootstrap";
-  // A web page cannot know a token, and the route rejects an invalid one.
+  // Skip the caller checks if the request has a token: an untrusted web page cannot know a valid
+  // token, and the route rejects invalid ones.
   if (aclsDecide && token !== "" && token !== ANONYMOUS_SECRET) return;
   if (privilege !== "registration" || policy.corsOrigin !== "*")
     rejectUntrustedSite(policy, request);

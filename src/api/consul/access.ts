@@ -66,8 +66,8 @@ async function handlePrivileged(
       }),
     );
   } catch (error) {
-    // The denial came from an internal ACL rule that the caller cannot see. Report the real reason:
-    // the caller is not an administrator.
+    // The request was denied by an internal ACL rule that the caller cannot see. Rerun the
+    // administrator check so that the error states the real reason.
     if (error instanceof KvorumError && error.code === "permission-denied")
       await authorizeCaller(callers, { request, privilege: "admin", token: call.token });
     throw error;

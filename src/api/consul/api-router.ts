@@ -48,8 +48,8 @@ function createRouter(endpoints: readonly Endpoint[], context: HttpContext): Rou
   // The first matching route handles the request, so the most specific ones come first.
   for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
     const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
-    // Every method is routed, because `runCall` applies the access rules before it responds with
-    // 405.
+    // Register every HTTP method, so that `runCall` can apply the access rules before it responds
+    // with 405.
     router.register(path, METHODS, [
       parse,
       observeCall(endpoint, context),
@@ -94,7 +94,7 @@ function handleCall(endpoint: Endpoint, context: HttpContext): Middleware<Reques
     try {
       await setRouteResponse(ctx, response, pretty, context);
     } catch (error) {
-      // For example, the indented JSON exceeds the maximum length of a string.
+      // Serialization can fail, for example if the indented JSON exceeds the maximum string length.
       const failure = handleRequestError(error, call, routeContext);
       if (ctx.headerSent) ctx.res.destroy();
       else await setRouteResponse(ctx, failure, pretty, context);

@@ -26,7 +26,8 @@ export function createApp(context: HttpContext): Koa<RequestState> {
   app.use((ctx) => setResponse(ctx, 404));
   app.on("error", (error: Error & { readonly headerSent?: boolean }) => {
     crashOnBug(error);
-    // Koa also reports a client that disconnects before its response is complete.
+    // Do not log errors after the headers were sent, because Koa also emits one when a client
+    // disconnects mid-response.
     if (error.headerSent !== true)
       log.error("Request failed unexpectedly", { error: error.message });
   });
@@ -51,7 +52,8 @@ function resolveTarget(table: RouteTable): Middleware<RequestState> {
     const target = resolveRequestTarget(ctx.url, table);
     if (target.kind === "malformed") return rejectMalformedRequest(ctx);
     if (target.kind === "moved") return setRedirect(ctx, target.location);
-    // The host of an absolute target is unused, and Koa's URL parser throws on an invalid one.
+    // Strip the scheme and host from an absolute URL. They are unused, and Koa's URL parser throws
+    // if the host is invalid.
     if (!ctx.url.startsWith("/")) ctx.url = ctx.url.replace(URL_ORIGIN, "");
     ctx.state.target = target;
     ctx["newRouterPath"] = target.path;

@@ -74,7 +74,7 @@ export class ClientLimits {
     if (client === undefined) return; // Unix socket clients are not limited.
     if (bytes > 0) {
       const { waitMs } = client.bytes;
-      // The bytes counted here only delay later requests, so a single request that exceeds the
+      // Newly counted bytes throttle only later requests, so that a single request larger than the
       // limit can still succeed.
       this.#countBytes(client);
       if (waitMs > 0) throw this.#createLimitError("bytes", waitMs);

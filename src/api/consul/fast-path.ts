@@ -84,10 +84,16 @@ class FastPathConnection implements CallSource {
    * paused.
    */
   #waiting: Buffer | undefined;
-  /** An incomplete request head, and the timer that hands it to node:http if the rest is late. */
+  /**
+   * Partially received request headers, and a timer that hands the connection to node:http if the
+   * rest does not arrive in time.
+   */
   #partialHead: { readonly bytes: Buffer; readonly late: Disposable } | undefined;
   #onDisconnect: (() => void) | undefined;
-  /** The number of bytes of the next response already sent as half-open probes. */
+  /**
+   * How many leading bytes of the next response were already sent to probe a half-closed
+   * connection.
+   */
   #probedBytes = 0;
 
   constructor(

@@ -52,8 +52,8 @@ export function acceptsGzip(header: string | string[] | undefined): boolean {
 }
 
 /**
- * Returns the `q` weight of an encoding. The last parameter decides, even if it is not a weight. An
- * invalid weight yields 0.
+ * Parses the `q` weight of an `Accept-Encoding` entry. Only the last parameter counts; if it is not
+ * `q`, the weight is 1. Returns 0 for an invalid weight.
  */
 function parseWeight(settings: readonly string[]): number {
   let weight = 1;

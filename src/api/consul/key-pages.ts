@@ -17,7 +17,7 @@ export function parseKeyRange(call: Call): KeyRange | undefined {
 
 interface Page<Row> {
   readonly rows: readonly Row[];
-  /** `X-Kvorum-Next`, unless this is the last page. */
+  /** Response headers: `X-Kvorum-Next` if another page follows, otherwise empty. */
   readonly headers: readonly string[];
 }
 

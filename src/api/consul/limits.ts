@@ -115,8 +115,8 @@ export const MAX_EVENT_BATCH_CHARS = 256 * 1024 * 1024;
 /** Maximum number of watches in a resumable stream, whose event IDs contain one index per watch. */
 export const MAX_RESUMABLE_WATCHES = 32;
 /**
- * Delay before repeating a watched read that returned no change. `WATCH_ERROR_RETRY_MS` applies
- * after an error, such as having no leader.
+ * Delay before a watch repeats a query that returned no change. After an error, such as a missing
+ * leader, `WATCH_ERROR_RETRY_MS` applies instead.
  */
 export const WATCH_REPEAT_DELAY_MS = 100;
 export const WATCH_ERROR_RETRY_MS = 1_000;

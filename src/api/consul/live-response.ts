@@ -43,7 +43,8 @@ class LiveResponse implements LiveSink {
   constructor(response: Writable, zip: boolean) {
     this.#response = response;
     this.#compressor = zip ? createStreamCompressor(response) : undefined;
-    // Not piped: backpressure would move a slow client's backlog into the compressor.
+    // Avoid `pipe`, because its backpressure would make a slow client's backlog accumulate in the
+    // compressor.
     this.#compressor
       ?.on("data", (chunk: Buffer) => response.write(chunk))
       .on("end", () => response.end());

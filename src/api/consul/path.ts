@@ -54,7 +54,7 @@ export function cleanPath<T extends string>(path: T): T {
     else parts.push(part);
   }
   const clean = `/${parts.join("/")}`;
-  // A byte string remains a byte string.
+  // The cast is safe, because cleaning a byte string yields a byte string.
   return (path.endsWith("/") && clean !== "/" ? `${clean}/` : clean) as T;
 }
 

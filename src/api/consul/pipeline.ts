@@ -36,7 +36,8 @@ export class RequestSequencer {
     if (queue.current !== undefined) {
       withSuccessor.add(queue.waiting.at(-1)?.response ?? queue.current);
       queue.waiting.push({ response, run });
-      // Deferred, because node:http resumes the socket at the end of each request in this chunk.
+      // Pause in a microtask, because node:http resumes the socket after it parses each request in
+      // the current chunk.
       if (queue.waiting.length >= MAX_PIPELINED_REQUESTS)
         queueMicrotask(() => pauseIfFull(queue, socket));
     } else {

@@ -22,7 +22,8 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   ],
   [/ \/v1\/acl\/bootstrap$/, () => "bootstrap"],
 
-  // Routes used by applications. Each read of a watch stream is classified by its own route.
+  // Routes used by applications. Each query in a watch stream is authorized separately, according
+  // to its own route.
   [
     / \/v1\/(kv|txn|session|catalog|health|query|status|coordinate|event|watch|openapi\.json)(\/|$)/,
     open,

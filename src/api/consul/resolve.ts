@@ -40,7 +40,7 @@ export function resolveRequestTarget(url: string, table: RouteTable): ResolvedTa
     };
   if (found === undefined) return { kind: "other", path };
   const { endpoint } = found;
-  // A slice of a byte string.
+  // The cast is safe, because a slice of a byte string is a byte string.
   const rest = (endpoint.subtree ? path.slice(endpoint.pattern.length) : "") as ByteString;
   return { kind: "endpoint", endpoint, path, rest, rawQuery: target.query };
 }

@@ -52,7 +52,7 @@ export async function setRouteResponse(
     return setResponse(ctx, response.status, {}, body);
   ctx.status = response.status;
   if (ctx.res.destroyed) return;
-  // Streams write to the response themselves: they send their headers before the first chunk, and
+  // Bypass Koa for streaming responses, which must send their headers before the first chunk and
   // measure the client's backlog on the socket.
   ctx.respond = false;
   writeHead(ctx.res, routeContext.log);
@@ -71,7 +71,8 @@ export function setResponse(
   ctx.status = status;
   ctx.set(headers);
   const hasType = ctx.res.hasHeader("Content-Type");
-  // Always a buffer: Node would write the headers in the encoding of a string body.
+  // Convert the body to a buffer. With a string body, Node would write the headers in the body's
+  // encoding.
   ctx.body =
     typeof body === "string"
       ? Buffer.from(body)

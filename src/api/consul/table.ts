@@ -27,7 +27,10 @@ export class RouteTable {
   readonly endpoints: readonly Endpoint[];
   readonly #exact = new Map<string, RouteMatch>();
   readonly #subtrees = new Map<string, RouteMatch>();
-  /** Subtrees that contain no other subtree, so the search can stop there. */
+  /**
+   * Path prefixes with no longer prefix registered below them. A lookup can stop when it matches
+   * one.
+   */
   readonly #leaves = new Set<string>();
   readonly #maxSlashes: number;
 

@@ -36,7 +36,7 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
   route(`${base}${UI_ASSETS_PATH}{*name}`, (ctx) =>
     serveAsset(ctx, ctx.state.target.path.slice(base.length + UI_ASSETS_PATH.length)),
   );
-  // The page chooses its view from the URL, so every other path serves the same document.
+  // Serve the same HTML for all remaining paths, because the UI does its routing in the browser.
   route(`${base}{*view}`, (ctx) =>
     setResponse(ctx, 200, PAGE_HEADERS, renderUiPage(config, ctx.url.replace(/[?#].*/s, ""))),
   );

@@ -236,7 +236,10 @@ class WatchPoller implements CallSource {
   }
 }
 
-/** Returns the index of a successful read. Some errors carry an index too, but are not results. */
+/**
+ * Returns the `X-Consul-Index` of a successful read. Returns `undefined` for an error response,
+ * even if it has an index.
+ */
 function resultIndex({ status, errorCode, headers }: RouteResponse): number | undefined {
   const position = headers.indexOf("X-Consul-Index");
   const isResult = errorCode === undefined && (status === 200 || status === 404);

@@ -96,8 +96,8 @@ export const REPEAT_DETECTOR_SLOTS = 65_536;
 
 /**
  * Cache lifetime of ACL-filtered or shuffled responses. It is short because caching several
- * shuffled copies is only worthwhile for frequent queries. This is also how often the server checks
- * when it last heard from the leader.
+ * shuffled copies is only worthwhile for frequent queries. It is also the interval between checks
+ * for stale local state.
  */
 export const SHORT_CACHE_TTL_MS = 1_000;
 /**

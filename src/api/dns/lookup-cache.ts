@@ -63,7 +63,7 @@ export class LookupCache {
   }
 
   #makeSpace(now: MonotonicMs): boolean {
-    // Expired results can be large, so they are released before the cache is full.
+    // Evict expired results even if the cache is not full, because they can be large.
     for (const oldest of this.#entries.values()) {
       if (now - oldest.createdAt < SHORT_CACHE_TTL_MS) break;
       oldest.evict();

@@ -36,11 +36,11 @@ interface Entry {
 const ENTRY_BYTES = 512;
 
 /**
- * Cache of encoded responses. A response is cached on the second identical query within its
- * lifetime, and evicted when its source data changes or it expires.
+ * Cache of encoded responses. A response is cached only if the same query arrives twice within the
+ * cache TTL. It is evicted when its source data changes or it expires.
  *
- * A full cache admits nothing until its oldest entry is one second old. This prevents thrashing
- * when the working set exceeds the capacity.
+ * A full cache accepts no new entries until its oldest entry is one second old. This prevents
+ * thrashing when the working set exceeds the capacity.
  */
 export class ResponseCache {
   readonly #entries = new Map<string, Entry>();

@@ -93,7 +93,10 @@ function ignoreErrorOnWorker({ port }: EngineApiContext, error: unknown): undefi
   if (port.state().manager || !(error instanceof KvorumError)) throw error;
 }
 
-/** Presents a local network as the swarm network that it backs, if any. */
+/**
+ * If a local network backs a swarm network, returns it with the swarm network's ID, driver and
+ * scope. Otherwise returns it unchanged.
+ */
 function asSwarmNetwork(network: JsonObject): JsonObject {
   const id = getSwarmNetworkId(network);
   return id === undefined ? network : { ...network, Id: id, Driver: "overlay", Scope: "swarm" };

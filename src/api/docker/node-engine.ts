@@ -59,7 +59,7 @@ export class NodeEngine implements Disposable {
    * fails.
    */
   async getServerInfo(): Promise<ApiServerInfo | undefined> {
-    // Requests that need the engine report the error themselves.
+    // Ignore a failure here. Any request that needs the engine will fail with its own error.
     if (this.#serverInfo === undefined) await this.version().catch(() => undefined);
     return this.#serverInfo;
   }

@@ -30,7 +30,8 @@ export const rttCommand: Command = {
             ? fetchWanCoordinates(client)
             : fetchLanCoordinates(client));
           const [a, b] = [coordinates.get(first), coordinates.get(other)];
-          // With -wan, Consul reports the first node regardless of which one is missing.
+          // Match Consul: with -wan, the error names the first node even if the second one is
+          // missing.
           if (a === undefined || (wan && b === undefined))
             return failCommand(
               terminal,

@@ -46,7 +46,8 @@ export async function waitForServiceConvergence(
   for (;;) {
     const service = await api.object(`/services/${id}`);
     const tasks = await listCurrentTasks(api, id, service);
-    // The per-slot progress below covers only tasks whose desired state is running.
+    // Report blocked tasks separately, because the per-slot progress below includes only tasks
+    // whose desired state is running.
     const blocked = tasks.find(
       (task) =>
         isBlocked(task) && ["ready", "complete"].includes(getStringAt(task, "DesiredState")),

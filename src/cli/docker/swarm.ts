@@ -425,10 +425,12 @@ async function update(
 }
 
 /**
- * Sends a request that changes the agent's membership. The agent responds after it has restarted in
- * its new role. If the connection is lost instead, because the agent crashed or is an older
- * version, this polls the agent's state (through `later`, if the token changes) and prints a
- * warning.
+ * Sends a request that changes the agent's swarm membership. The agent responds after it has
+ * restarted in its new role.
+ *
+ * If the agent crashed or is an older version, the connection drops instead. In that case, polls
+ * the agent's state and prints a warning. Pass `later` as the client for polling if the request
+ * changes the ACL token.
  */
 export async function changeMembership(
   { api, terminal }: DockerCommandContext,
@@ -462,7 +464,7 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
       if (isDone(getStringAt(await api.object("/info"), "Swarm.LocalNodeState"))) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
-      // The agent requires a token only when it is unlocked, so this error means success.
+      // A locked agent does not check tokens, so this error means that the unlock succeeded.
       if (unlocks) return;
       throw error;
     }

@@ -43,7 +43,7 @@ export class PoolEffects implements GossipDriverHooks {
   readonly conflicts: EventFeed<NameConflict>;
   readonly incomingQueries: EventFeed<PoolQuery>;
   readonly suspicions: EventFeed<Omit<SuspicionNotice, "sinceMs">>;
-  /** Callbacks invoked when a leave reaches each stage. */
+  /** Callbacks to invoke when each stage of a graceful leave completes. */
   readonly waiting = new Map<"left" | "leave-told", () => void>();
   readonly #deps: GossipPoolDeps;
   readonly #coordinates: Coordinates;
@@ -348,7 +348,7 @@ export class PoolEffects implements GossipDriverHooks {
       name: this.#deps.settings.name,
     });
     this.lostName = true;
-    // stops gossip; the owner sees `stopped` and disposes the pool
+    // Stop gossiping. The pool's owner then sees that `stopped` is true and disposes the pool.
     this.#getInternals().engine[Symbol.dispose]();
   }
 

@@ -43,8 +43,9 @@ export const LOG_WINDOW_MS = 10_000;
  */
 export const MAX_DRAIN_TICKS = 64;
 /**
- * A late timer counts as an event-loop stall if the delay exceeds both this minimum and the
- * fraction of the probe timeout defined below. Shorter delays cannot cause false suspicions.
+ * Thresholds for detecting an event-loop stall. A timer must be late by more than `STALL_MIN_MS`
+ * and by more than `STALL_PROBE_TIMEOUT_FRACTION` of the probe timeout. Shorter delays cannot cause
+ * false suspicions.
  */
 export const STALL_MIN_MS = 50;
 export const STALL_PROBE_TIMEOUT_FRACTION = 0.25;

@@ -6,16 +6,16 @@ import { COMMIT_NOTICE_DELAY_MS } from "./limits.ts";
 type Commit = RaftMessage & { readonly kind: "commit" };
 
 /**
- * Delays commit-only messages during a burst of writes, and drops them if the next append carries
- * the commit index in time. After an isolated write they are sent immediately, since a client may
- * be waiting on a follower.
+ * Coalesces commit index notifications. During a burst of writes, a notification is delayed briefly
+ * and is dropped if the next append delivers the commit index first. After an isolated write, it is
+ * sent immediately, because a client may be waiting on a follower.
  */
 export class CommitNoticeCoalescer {
   readonly #clock: Clock;
   readonly #send: (to: NodeId, message: RaftMessage) => void;
   readonly #waiting = new Map<NodeId, { readonly message: Commit; readonly since: MonotonicMs }>();
   #timer: Disposable | undefined;
-  /** The last append. The same object is sent to all up-to-date peers. */
+  /** The most recent append message. The leader sends the same object to all up-to-date peers. */
   #append: RaftMessage | undefined;
   #appendedAt: MonotonicMs;
   #inBurst = false;

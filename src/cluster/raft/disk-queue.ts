@@ -28,8 +28,9 @@ export interface DiskQueueOptions {
 }
 
 /**
- * Serializes log writes with group commit: requests made during one tick or one write share the
- * next sync. Holds messages that depend on those writes.
+ * Serializes log writes with group commit. Requests that arrive in the same tick, or while a write
+ * is in progress, share one fsync. Outgoing messages that depend on a write are delayed until it
+ * completes.
  */
 export class DiskQueue {
   readonly #options: DiskQueueOptions;
@@ -79,8 +80,8 @@ export class DiskQueue {
   }
 
   /**
-   * Stops accepting work and waits for queued writes. This server may already have applied those
-   * entries if a quorum of other servers persisted them.
+   * Stops accepting work and waits for the queued writes to finish. They must not be dropped,
+   * because this server may already have applied entries that a quorum of other servers persisted.
    */
   async close(): Promise<void> {
     if (this.#state === "open") this.#state = "closed";

@@ -85,7 +85,7 @@ export class RaftDriver implements RaftNode {
       timeoutMs: TRANSFER_TIMEOUT_TICKS * this.#tickMs,
     });
     this.#reads = new ReadBarriers({
-      // only a rejection is reported synchronously
+      // The callback runs only if the core rejects the read. Success is reported later.
       requestReadIndex: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()),
       waitApplied: (index) => this.#untilApplied(index, undefined),
     });

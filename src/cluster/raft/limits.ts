@@ -15,8 +15,8 @@ export const TIMER_MARGIN_MS = 1;
 export const DEFAULT_RAFT_MULTIPLIER = 5;
 
 /**
- * Writes closer together than this count as a burst, during which a commit notice waits this long
- * for the next append. Consul waits 50 ms.
+ * How long a commit notification is delayed during a burst of writes, so that the next append can
+ * carry it. Writes count as a burst if they are less than this far apart. Consul waits 50 ms.
  */
 export const COMMIT_NOTICE_DELAY_MS = 5;
 
@@ -49,9 +49,9 @@ export const SNAPSHOT_ENTRIES = 8192;
 /** A snapshot is also triggered after this many bytes of log entries. */
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024;
 /**
- * A snapshot also requires the log to have grown by this fraction of the last snapshot's size
- * (thesis §5.1.2), so that write cost is independent of state size. At startup, replaying that much
- * log takes about as long as loading the snapshot.
+ * Minimum log growth between snapshots, as a fraction of the last snapshot's size (thesis §5.1.2).
+ * This keeps the cost per write independent of the state size. At startup, replaying that much log
+ * takes about as long as loading the snapshot.
  */
 export const SNAPSHOT_LOG_GROWTH_RATIO = 0.5;
 /** Memory overhead per entry, included when measuring log growth. */
@@ -60,8 +60,8 @@ export const ENTRY_OVERHEAD_BYTES = 256;
 export const TRAILING_LOG_ENTRIES = 10_240;
 export const TRAILING_LOG_BYTES = 32 * 1024 * 1024;
 /**
- * Pause between time slices of a background snapshot, because a write burst triggers snapshots on
- * all servers when CPU is scarce. Throttling stops once the log has grown by
+ * Pause between the time slices of a background snapshot. A burst of writes triggers snapshots on
+ * all servers just when they are busiest, so snapshots are throttled until the log has grown by
  * `SNAPSHOT_UNTHROTTLE_BYTES`.
  */
 export const SNAPSHOT_THROTTLE_MS = 50;

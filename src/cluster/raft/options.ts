@@ -17,9 +17,10 @@ export interface RaftOptions {
   readonly log: Logger;
   readonly metrics: Metrics;
   /**
-   * Scales the 10 ms tick, and with it the election timeout (500 to 1000 ms), the period after
-   * leader contact in which votes are rejected (250 ms) and the lease (200 ms). Heartbeats are sent
-   * every 100 ms, or every tick if that is longer. Defaults to 5, as in Consul.
+   * Multiplier for Raft's timing. At 1, a tick is 10 ms, the election timeout is 500 to 1000 ms,
+   * the lease is 200 ms, and a follower rejects vote requests for 250 ms after hearing from the
+   * leader. Heartbeats are sent every 100 ms, or every tick if that is longer. Defaults to 5, as in
+   * Consul.
    */
   readonly raftMultiplier?: number;
   /**

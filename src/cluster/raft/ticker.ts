@@ -5,10 +5,7 @@ import { TIMER_MARGIN_MS } from "./limits.ts";
 export interface ElapsedTicks {
   /** Whole ticks elapsed, at least 1. */
   readonly elapsed: number;
-  /**
-   * The number of elapsed ticks that the timer was scheduled for. Any others are due to the timer
-   * firing late.
-   */
+  /** The number of elapsed ticks, excluding those that passed because the timer fired late. */
   readonly counted: number;
   /** How late the callback is. */
   readonly lateMs: number;

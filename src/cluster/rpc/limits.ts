@@ -20,8 +20,8 @@ export const MAX_RPC_MESSAGE_BYTES = 256 * 1024 * 1024;
 /** Maximum total size of the incomplete messages on one connection. */
 export const MAX_PARTIAL_BYTES = 512 * 1024 * 1024;
 /**
- * Maximum number of incomplete messages on one connection. Each starts with a full frame, so only
- * tiny parts reach this before `MAX_PARTIAL_BYTES`.
+ * Maximum number of incomplete messages on one connection. A well-behaved peer sends full-size
+ * parts and reaches `MAX_PARTIAL_BYTES` first, so this limit only guards against tiny parts.
  */
 export const MAX_PARTIAL_MESSAGES = 8_192;
 /**
@@ -63,6 +63,9 @@ export const MAX_ADDRESS_BOOK_ENTRIES = 256;
  * one connection to one server.
  */
 export const MAX_RPC_CONNECTIONS = 8_192;
-/** Minimum interval between protocol error logs for one host, and the number of hosts tracked. */
+/**
+ * Minimum interval between logged protocol errors for one host, and the maximum number of hosts to
+ * track.
+ */
 export const PROTOCOL_ERROR_LOG_INTERVAL_MS = 60_000;
 export const MAX_PROTOCOL_ERROR_HOSTS = 256;

@@ -48,8 +48,8 @@ export class ReplyReader {
 }
 
 /**
- * Reports whether a value is a state read, which is immutable. Other responses may be mutated
- * later.
+ * Reports whether a response is the result of a state store read. Only those responses are
+ * guaranteed to be immutable.
  */
 function isStateRead(value: unknown): boolean {
   return typeof value === "object" && value !== null && "meta" in value;

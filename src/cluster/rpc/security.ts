@@ -91,7 +91,7 @@ export interface RpcPeer {
   readonly certificate: TlsPeer | undefined;
 }
 
-/** Applies the cluster's own rules to peers that have passed the TLS checks. */
+/** Applies cluster-level authorization to peers that have passed TLS verification. */
 export interface PeerGuard {
   /** Returns why the connection must be closed at the handshake, or `undefined` to accept it. */
   reject(peer: RpcPeer): string | undefined;

@@ -8,8 +8,8 @@ export interface ChangeHold extends Disposable {
 }
 
 /**
- * Postpones changes to a data directory until the agent has started, so that a failed start leaves
- * the directory as it found it. Only a few fixed startup steps use it, which bounds the list.
+ * Defers changes to a data directory until the agent has started, so that a failed start leaves the
+ * directory unchanged. The queue is bounded because only a few fixed startup steps add to it.
  */
 export class DeferredChanges {
   #held: (() => Promise<void>)[] | undefined;

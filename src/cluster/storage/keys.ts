@@ -1,6 +1,6 @@
 /**
- * The key of the head record. It sorts after all entries, so that each LevelDB table spans only its
- * own entries and old tables are not compacted with new ones.
+ * The key of the log's metadata (head) record. It sorts after all entry keys, which keeps the key
+ * range of a new LevelDB table from overlapping older entries and triggering their compaction.
  */
 export const HEAD_KEY = Buffer.from([0xff]);
 

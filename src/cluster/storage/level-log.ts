@@ -80,8 +80,8 @@ export class LevelLog implements RaftLog {
    * old values.
    */
   async reencrypt(signal: AbortSignal): Promise<void> {
-    // A table keeps all versions of a key that were flushed to it together. Flush the old versions
-    // to their own tables first, so that compaction with newer tables drops them.
+    // LevelDB retains all versions of a key that are flushed to the same table. Flush the old
+    // values to separate tables first, so that the later compaction discards them.
     await this.#rewriteTables();
     for (let done = false; !done && !signal.aborted; )
       done = await this.#exclusive(() => this.#encryptSlice());
@@ -98,8 +98,8 @@ export class LevelLog implements RaftLog {
   }
 
   /**
-   * Selects the snapshot and discards a log that does not lead up to it. That happens after a crash
-   * between installing a snapshot and compacting the log.
+   * Selects the snapshot to restore, and discards the log if it is inconsistent with that snapshot.
+   * This can happen after a crash between installing a snapshot and compacting the log.
    */
   async #reconcileWithSnapshot(entries: readonly Entry[]): Promise<SnapshotMeta | undefined> {
     const snapshot = this.#options.snapshots[0];
@@ -296,8 +296,9 @@ export class LevelLog implements RaftLog {
 }
 
 /**
- * Writes and syncs a batch. Bypasses `batch`, whose copying and encoding of already binary
- * operations costs a tenth of a follower's work for a single write.
+ * Writes and syncs a batch. Calls the internal `_batch` method, because the public `batch`
+ * needlessly copies and encodes binary operations, which accounts for 10% of a follower's work per
+ * write.
  */
 function writeBatch(database: LogDatabase, operations: readonly Operation[]): Promise<void> {
   const store = database as LogDatabase & {

@@ -94,7 +94,8 @@ class SegmentChain {
     for (const record of decodeSegment(
       this.#cipher.open(getSegmentLocation(first), stored) ?? stored,
     )) {
-      if (index > this.#last) break; // truncated, but stays on disk until its segment is deleted
+      // Truncated entries stay on disk until their segment is deleted.
+      if (index > this.#last) break;
       if (record === undefined || record.entry.index !== index) {
         if (index > this.#compactedTo)
           throw new LogIntegrityError(`entry ${index} fails its checksum`);

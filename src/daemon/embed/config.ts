@@ -23,8 +23,8 @@ type Ports = Readonly<Record<string, unknown>>;
 /** Ports that a development agent opens. */
 const DEV_PORTS = ["server", "http", "dns", "serf_lan", "serf_wan"];
 /**
- * Names of virtual files, which position these settings among the sources and identify them in
- * error messages.
+ * Names of the in-memory files that hold programmatic settings. They are merged like other
+ * configuration files, and the names appear in error messages.
  */
 const DEV_PORTS_FILE = "<free ports>.json";
 const DEFAULTS_FILE = "<defaults>.json";

@@ -88,8 +88,8 @@ export async function createBootstrapMembership(
 }
 
 /**
- * Returns the bootstrap node's initial access. It has no join token version, so the node requests
- * its own token as soon as there is a leader.
+ * Returns the bootstrap node's initial ACL credentials. The join token version is empty, which
+ * makes the node request its own token as soon as there is a leader.
  */
 function createInitialAccess(secretId: string): NodeAccess {
   return { secretId, joinVersion: "", defaultPolicy: "deny", needsKeyList: false };

@@ -40,10 +40,10 @@ export interface Membership {
 }
 
 /**
- * The source of an agent's cluster membership. \n`configured`: its configuration files and flags.
- * \n`alone`: it ran `swarm leave`, and is in no swarm until it joins one or restarts with a
- * configuration that joins one. \n`locked`: its data directory needs the unlock key, and it is in
- * no cluster until it is unlocked.
+ * The agent's swarm membership, or one of these states: \n`configured`: the configuration files and
+ * flags determine the agent's cluster. \n`alone`: the agent ran `swarm leave`. It is in no swarm
+ * until it joins one, or restarts with a configuration that joins one. \n`locked`: the data
+ * directory needs the unlock key. The agent is in no cluster until it is unlocked.
  */
 export type MembershipState = "configured" | "alone" | "locked" | Membership;
 

@@ -58,11 +58,11 @@ function accessSettings({
   needsKeyList,
   needsHost,
 }: NodeAccess): ConfigOverride["settings"] {
-  // Only the bootstrap node's token has no join version. The first leader installs it as the master
-  // token.
+  // An empty join token version identifies the bootstrap node's token, which the first leader
+  // installs as the master token.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };
-  // Never set this to false, because the agent's own configuration may be stricter than the cluster
-  // was at join time.
+  // Never override `enable_host_policy` with false, because the agent's own configuration may be
+  // stricter than the cluster was at join time.
   const host = needsHost === true ? { enable_host_policy: true } : {};
   return {
     enabled: true,

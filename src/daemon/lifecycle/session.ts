@@ -18,7 +18,7 @@ export interface NodeSessionOptions {
   /** Called when the cluster has admitted this node. */
   readonly onAdmitted: (admitted: NodeAdmissionResult, work: AssignmentWatcher) => void;
   readonly onRefused: (reason: string) => void;
-  /** The ID that this agent's node had before this session, or an unused ID if it is unknown. */
+  /** The node's ID before this session. If that is unknown, an ID that matches no node. */
   readonly previousNodeId: string;
   /** Called once when the cluster has confirmed that the node was removed. */
   readonly onRemoved: (nodeId: string) => void;

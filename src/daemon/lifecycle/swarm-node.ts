@@ -269,7 +269,8 @@ export class SwarmNode implements AsyncDisposable {
 
   /** Tells the leader to keep this node's tasks (on a signal) or to replace them (on a leave). */
   async announceStop(cause: "signal" | "leave"): Promise<void> {
-    // A role change or `swarm leave` restarts the agent, and takes care of the tasks itself.
+    // Skip the announcement if the agent is restarting for a role change or `swarm leave`. Those
+    // operations handle the tasks themselves.
     if (this.#deps.inner.changing) return;
     const context = {
       agent: this.agent,

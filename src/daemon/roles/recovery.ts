@@ -110,7 +110,7 @@ async function withRecoveryContext(
   run: (found: RecoveryContext) => Promise<RecoveryPlan>,
 ): Promise<RecoveryPlan> {
   const { directory, keyFile = "" } = options;
-  // The key file may be readable by root only.
+  // Open the key file before dropping privileges, because it may be readable only by root.
   const encryption =
     options.encryption ??
     (await DataEncryption.open({
@@ -134,11 +134,12 @@ async function withRecoveryContext(
         versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
       }),
     );
-    // Awaited here, or the scope would close first.
+    // Await the result here, so that the scope stays open until `run` finishes.
     return await run({ plan: buildPlan(id, await storage.log.load(), options), storage });
   };
   if (options.encryption !== undefined) return open();
-  // Opening would turn a mistyped path into a new data directory.
+  // Check that the Raft directory exists, because opening a mistyped path would create a new data
+  // directory.
   const raftDirectory = join(directory, "raft");
   if ((await platform.files.list(raftDirectory)).length === 0)
     throw new KvorumError("conflict", `Cannot recover from "${directory}": this server has no log`);

@@ -14,9 +14,9 @@ import type { Backend, MethodRequest } from "../../model/index.ts";
 const REMOVED_EVENT = "kvorum:removed";
 
 /**
- * Notifies the owning agent of catalog removals so that they take effect quickly. This is only an
- * optimization: the catalog records each removal, and the owner learns of it on its next write (see
- * `AntiEntropy`). The event makes the owner check immediately, so a false or late event is
+ * Notifies an agent when one of its services or checks is removed from the catalog. This is only an
+ * optimization, because the agent would otherwise learn of the removal on its next catalog write
+ * (see `AntiEntropy`). The event only triggers an immediate check, so a spurious or late event is
  * harmless.
  */
 export class CatalogRemovalNotifier implements Backend {

@@ -1,5 +1,5 @@
 /**
- * @peculiar/x509 needs this polyfill at load time. It is a separate module because the bundler
- * places package code after that of sibling modules.
+ * Loads the polyfill that @peculiar/x509 needs at load time. The import has its own module to
+ * guarantee the load order, because the bundler emits local modules before packages.
  */
 import "reflect-metadata";

@@ -35,8 +35,9 @@ export class RealDetachedProcesses implements DetachedProcesses {
   /** Supervisors that this process started, by identity. */
   readonly #children = new Map<string, ChildProcess>();
   /**
-   * Supervisors that this process has seen alive. Only their session IDs are trusted: the ID of a
-   * session that ended while the agent was down may belong to an unrelated daemon by now.
+   * Supervisors that this process has seen running. Only their session IDs can be trusted, because
+   * a session that ended while the agent was down may have had its ID reused by an unrelated
+   * daemon.
    */
   readonly #observed = new Set<string>();
   /**
@@ -181,7 +182,8 @@ export class RealDetachedProcesses implements DetachedProcesses {
     if ((await getParentPid(pid)) === task.pid) sendSignal(pid, signal);
     await this.ended(task, deadline);
     if (deadline.aborted) return;
-    // A wrapper such as `sh -c` exits without forwarding the signal to the real program.
+    // Signal the remaining processes too, because a wrapper such as `sh -c` exits without
+    // forwarding the signal.
     let remaining = await this.#members(task);
     for (const member of remaining) sendSignal(member, signal);
     for (let delayMs = 5; remaining.length > 0 && !deadline.aborted; delayMs = nextDelay(delayMs)) {
@@ -242,9 +244,10 @@ export class RealDetachedProcesses implements DetachedProcesses {
 }
 
 /**
- * Returns the value of the soft RLIMIT_LOCKS that marks the processes of a task. Linux has not
- * enforced this limit since 2.4.25. Every descendant inherits it and any user can read it, whatever
- * the process does to its title, environment or session. It needs neither root nor a cgroup.
+ * Returns a marker that identifies the processes of a task. The marker is stored as the soft
+ * RLIMIT_LOCKS, which Linux has not enforced since 2.4.25. Every descendant inherits the limit,
+ * even if it changes its title, environment or session. Any user can read the limit, so neither
+ * root nor a cgroup is required.
  */
 function computeTaskMark(directory: string): string {
   if (process.platform !== "linux") return "";

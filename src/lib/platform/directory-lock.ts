@@ -24,9 +24,9 @@ const ATTEMPTS = 5;
 const NO_LINKS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK"];
 
 /**
- * Locks a directory by creating a `lock` file with this process's PID, start time and boot ID. If
- * the holder was killed, no process matches the file and the next process takes over. A holder in
- * another PID namespace also appears dead, but is detected through `lock.socket`.
+ * Locks a directory by creating a `lock` file with this process's PID, start time and boot ID. A
+ * lock that matches no running process is stale and is taken over. A live holder in another PID
+ * namespace is detected by connecting to `lock.socket`.
  */
 export async function lockDataDirectory(directory: string): Promise<AsyncDisposable> {
   const path = join(directory, LOCK_NAME);

@@ -16,7 +16,7 @@ export async function runAsDirectoryOwner<T>(
   if (owner === undefined || uid === undefined || gid === undefined || uid === owner.uid)
     return work();
   if (uid !== 0) {
-    // A volume that root owns may be shared with the agent's user by its group or mode.
+    // Allow a root-owned volume, because its group or mode may grant access to the agent's user.
     if (owner.uid === 0) return work();
     throw new KvorumError(
       "config",

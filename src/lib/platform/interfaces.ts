@@ -119,8 +119,8 @@ export interface Network {
    * Binds a datagram socket to `ip:port` (port 0 picks a free port). Rejects with `unavailable` if
    * the address is in use or not local.
    *
-   * With `answers`, the socket only sends replies, each from the address its request was sent to,
-   * and truncates incoming datagrams to `maxBytes`.
+   * If `answers` is set, the socket is used only to reply to requests. Each reply is sent from the
+   * request's destination address, and incoming datagrams are truncated to `maxBytes`.
    */
   bindDatagrams(
     address: string,

@@ -39,14 +39,15 @@ export const QUANTILE_WINDOW_S = 60;
 export const QUANTILE_SAMPLES = 512;
 
 /**
- * Event-loop stalls longer than this are reported. This is a fifth of 250 ms, which is half of the
- * shortest election timeout.
+ * Event-loop stalls longer than this are reported. It is one tenth of the shortest election
+ * timeout.
  */
 export const EVENT_LOOP_STALL_THRESHOLD_MS = 50;
 
 /**
- * Interval between event-loop lag probes. Always detects a 500 ms stall, which could cost a leader
- * its role. Probing 40 times per second used 0.4% of a core.
+ * Interval between event-loop lag probes. It is short enough to detect any 500 ms stall, which
+ * could trigger an election. Probing more often is expensive: 40 probes per second used 0.4% of a
+ * core.
  */
 export const EVENT_LOOP_PROBE_INTERVAL_MS = 250;
 

@@ -40,7 +40,8 @@ export class ProcessPauseTracker implements Disposable {
   }
 
   /**
-   * Records a stall. Also called on read, because a caller can run before the timer after a stall.
+   * Detects and records a stall. This also runs whenever the total is read, because after a stall a
+   * caller may run before the probe timer fires.
    */
   #probe(): void {
     const lateMs = this.#clock.now() - this.#dueAt;

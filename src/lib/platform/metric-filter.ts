@@ -22,7 +22,10 @@ export class MetricFilter {
       .sort((a, b) => b.prefix.length - a.prefix.length || Number(a.passes) - Number(b.passes));
   }
 
-  /** Reports whether a metric with these alternative names is allowed. */
+  /**
+   * Reports whether the filter allows a metric. A rule applies if it matches any of the metric's
+   * names.
+   */
   passes(names: readonly string[]): boolean {
     const rule = this.#rules.find(({ prefix }) => names.some((name) => name.startsWith(prefix)));
     return rule?.passes ?? this.#passByDefault;

@@ -106,7 +106,10 @@ export class RealMetrics implements Metrics, MetricsView {
       );
   }
 
-  /** Applies the filter. A rule can also match a gauge's name with the host name included. */
+  /**
+   * Reports whether the filter allows a metric. A gauge's name is matched both with and without the
+   * host name.
+   */
   #passes(name: string, kind: MetricKind): boolean {
     const { prefix, hostName } = this.#options;
     return this.#filter.passes([

@@ -80,9 +80,9 @@ export class RealProcesses implements Processes {
           }),
         );
       });
-      // Background children may keep the pipes open. Leave them running, and wait for them only if
-      // the caller streams the output. After a stall, timers run before pending I/O; setImmediate
-      // lets the pipes be read first.
+      // Background child processes may keep the pipes open after the program exits. Unless the
+      // caller streams the output, close the pipes after a short delay and leave those processes
+      // running. `setImmediate` lets pending output be read first if the event loop has stalled.
       if (onOutput === undefined)
         child.on("exit", () =>
           setTimeout(() => setImmediate(closePipes), PROCESS_LINGER_MS).unref(),

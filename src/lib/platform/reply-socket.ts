@@ -26,7 +26,10 @@ const CONTROL_BYTES = 64;
 const HEADER_BYTES = 64;
 const VECTOR_BYTES = 16;
 
-/** A datagram's source address and the packet info with its destination. `send` needs both. */
+/**
+ * The source address of a received datagram, and the IP_PKTINFO control data that holds its
+ * destination address. Both are needed to send a reply.
+ */
 interface PacketSource extends DatagramPeer {
   readonly name: Buffer;
   readonly control: Buffer;

@@ -37,7 +37,7 @@ export function startStandbyServer({ path, responses, fallback }: StandbyServerO
     ["-e", SERVER_SCRIPT, path, JSON.stringify(responses), fallback],
     { detached: true, stdio: "ignore", cwd: "/", env: {} },
   );
-  child.once("error", () => undefined); // Clients will get a connection error instead.
+  child.once("error", () => undefined); // If the spawn fails, clients get a connection error.
   child.unref();
   if (child.pid !== undefined) void moveToHelperCgroup(child.pid);
 }

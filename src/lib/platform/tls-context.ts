@@ -92,7 +92,8 @@ export class TlsContext {
     this.canAccept = own !== undefined;
     // This server never listens. It is handed connections that have started a TLS handshake.
     this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
-    // The server's own context lacks `allowPartialTrustChain`.
+    // Replace the secure context that Node creates for the server, because it lacks
+    // `allowPartialTrustChain`.
     if ("_sharedCreds" in this.#server) this.#server._sharedCreds = this.#secureContext;
     this.#server.on("secureConnection", (socket) =>
       this.#take(socket)?.onSecure(socket, identifyPeer(socket, this.#grace)),

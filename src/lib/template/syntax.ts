@@ -6,8 +6,8 @@ interface SourceSpan {
   readonly at: number;
   readonly end: number;
   /**
-   * The offset that errors report. For a field chain, Go reports a field within the chain instead
-   * of its start.
+   * The offset to report in error messages. For a chain of field accesses, this points inside the
+   * chain rather than at its start, as in Go.
    */
   readonly errorAt: number;
 }

@@ -47,7 +47,7 @@ function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
   for (let oldAt = 0, nowAt = 0; oldAt < old.keys.length; ) {
     const oldKey = old.keys[oldAt] as string;
     const nowKey = now.keys[nowAt] as string;
-    // Unlike `===`, `Object.is` does not dereference two identical pointers.
+    // `Object.is` is faster than `===` here, because it does not dereference identical pointers.
     if (Object.is(oldKey, nowKey)) {
       const before = old.values[oldAt++];
       const after = now.values[nowAt++];

@@ -13,9 +13,9 @@ const MERGED_MAX_ENTRIES = 48;
 export type WeightFunction<V> = (value: V) => number;
 
 /**
- * A node of a `CowTree`. It is mutable only in the edition that created it; later editions share it
- * and copy it on write. In a leaf, `keys` and `values` are parallel arrays. In a branch, `keys[i]`
- * is a lower bound for the keys of `children[i]`, and `keys[0]` is unused.
+ * A node of a `CowTree`. Only the tree version (`edition`) that created the node may modify it;
+ * later versions share it and copy it on write. In a leaf, `keys` and `values` are parallel arrays.
+ * In a branch, `keys[i]` is a lower bound for the keys of `children[i]`, and `keys[0]` is unused.
  */
 export interface TreeNode<V> {
   readonly generation: number;

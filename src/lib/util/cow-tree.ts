@@ -23,7 +23,8 @@ import {
 } from "./cow-search.ts";
 
 /**
- * An immutable snapshot of a tree. Its only memory cost is the nodes that have been replaced since.
+ * An immutable snapshot of a tree. It shares unchanged nodes with the live tree, so it uses memory
+ * only for nodes that were modified afterward.
  */
 export interface TreeView<V> {
   readonly size: number;

@@ -13,8 +13,8 @@ interface ConcurrencyLimiterOptions {
 export type LimitedJobRunner = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
- * A concurrency limiter that queues excess jobs. A hung job does not block others: it releases its
- * slot after `maxWaitMs`, and its owner's next job runs without a slot.
+ * A concurrency limiter that queues excess jobs. To keep a hung job from blocking others, its slot
+ * is released after `patienceMs`, and the same client's next job bypasses the limit.
  */
 export class ConcurrencyLimiter {
   readonly #options: ConcurrencyLimiterOptions;

@@ -48,8 +48,9 @@ export interface AuthorizerOptions {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId?: string;
   /**
-   * `acl.enable_host_policy`. If true, the default policy applies when there is no `host` rule. If
-   * false, a missing rule allows access, because existing policies predate the rule.
+   * The `acl.enable_host_policy` setting. If true, a token without a `host` rule gets the default
+   * policy. If false, such a token is allowed host access, for compatibility with policies written
+   * before the rule existed.
    */
   readonly needsHost?: boolean;
 }

@@ -68,8 +68,9 @@ const lockDelay: GoFieldDecoder<number | undefined> = {
 const DEFAULT_CHECK = "serfHealth";
 
 /**
- * Decodes a list of check IDs. If the field is omitted, the default applies; `null` clears it. Go
- * decodes into the default list, so a `null` first element keeps the default check.
+ * Decodes a list of check IDs. An omitted field selects the default check, and `null` selects no
+ * checks. A `null` first element also selects the default check, because Go decodes over the
+ * default list.
  */
 const checkIds: GoFieldDecoder<readonly string[] | undefined> = {
   zero: undefined,

@@ -11,8 +11,8 @@ export const OVERLAY_OPTIONS = {
 export const MTU_RANGE = { min: 576, max: 65_535 } as const;
 
 /**
- * Parses the MTU option. As in Swarm, it is the MTU between the nodes, from which the encapsulation
- * overhead is subtracted. Returns `undefined` if the option is absent or 0.
+ * Parses the MTU option. As in Swarm, it specifies the MTU of the underlying network, before
+ * subtracting the encapsulation overhead. Returns `undefined` if the option is absent or 0.
  */
 export function parseMtuOption(options: Labels): number | "invalid" | undefined {
   const text = options[OVERLAY_OPTIONS.mtu]?.trim() ?? "0";

@@ -155,7 +155,8 @@ export const removeNode: SwarmRouteHandler = (call) => {
  * may restart. An agent that left gracefully is not banned.
  */
 function banAgent({ context, tx, view: { cluster } }: SwarmRequestContext, node: NodeRow): void {
-  // A node that left may have kept its certificate, so a restricted swarm bans it too.
+  // A restricted swarm also bans nodes that left gracefully, because they may have kept their
+  // certificates.
   if (cluster === undefined || (hasLeftCluster(node) && cluster.restricted !== true)) return;
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
   const removedAgents = Object.fromEntries([

@@ -17,9 +17,13 @@ export const TIME_ZONE_LABEL = "kvorum.schedule.timezone";
  * both, and `replace` stops the previous one.
  */
 export const OVERLAP_LABEL = "kvorum.schedule.overlap";
-/** `auto` moves tasks to less loaded nodes automatically, for example when a node joins. */
+/**
+ * If set to `auto`, tasks move to less loaded nodes automatically, for example when a node joins.
+ */
 export const REBALANCE_LABEL = "kvorum.rebalance";
-/** `cache`: the service's local volumes are disposable and do not bind its slots to nodes. */
+/**
+ * If set to `cache`, the service's local volumes are disposable and do not pin its tasks to nodes.
+ */
 export const VOLUMES_LABEL = "kvorum.volumes";
 
 /**

@@ -5,7 +5,7 @@ import { getTaskStateRank, hasEnded, shouldTaskRun } from "./states.ts";
 
 const STARTING = getTaskStateRank("starting");
 
-/** Reports whether the node has, at any time, reported an attempt to start the task. */
+/** Returns whether the task's node has ever reported an attempt to start it. */
 export function hasStarted({ status }: TaskRow): boolean {
   if (status.startedAt !== undefined) return true;
   if (status.state === "shutdown") return status.containerId !== "" || status.pid !== 0;
@@ -13,12 +13,12 @@ export function hasStarted({ status }: TaskRow): boolean {
 }
 
 /**
- * Returns the Unix time in milliseconds until which a task must be assumed to be running: 0 if it
- * cannot be running, and normally infinity until its node reports that it has ended.
+ * Returns the Unix time in milliseconds until which a task must be assumed to be running. Returns 0
+ * if the task cannot be running, and normally infinity otherwise.
  *
- * The exception is a task that was told to stop before it started. A ready node reports starts
- * promptly, so after a timeout the task is assumed never to start, even if a broken engine prevents
- * its cleanup.
+ * The result is finite for a task on a ready node that was told to stop before it started. A ready
+ * node reports starts promptly, so after a timeout the task is assumed never to start, even if a
+ * broken engine prevents its cleanup.
  */
 export function getAssumedRunningUntil(task: TaskRow, node: NodeRow | undefined): number {
   if (!isPlaced(task) || hasEnded(task)) return 0;

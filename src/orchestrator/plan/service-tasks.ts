@@ -12,8 +12,8 @@ export type Slot = readonly TaskRow[];
 export class ServiceTasks {
   readonly #slots = new Map<SlotKey, Slot>();
   /**
-   * Slots that the next plan must examine. A plan removes the slots that need no work until their
-   * task, node or service changes.
+   * Slots that the next plan must examine. A slot that needs no work is removed from the set, and
+   * added again when its task, node or service changes.
    */
   readonly dirty = new Set<SlotKey>();
 

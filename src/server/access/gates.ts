@@ -331,8 +331,8 @@ function checkTaskOwner(
 }
 
 /**
- * Requires write access to the node, or operator write access if the node is unknown. Used for
- * methods that do not verify that the node exists, so that a fake node ID cannot bypass the check.
+ * Requires write access to the node, or `operator:write` if the node is unknown. This prevents a
+ * fake node ID from bypassing authorization in methods that do not verify that the node exists.
  */
 function checkKnownNode(
   { authorizer, state }: AuthorizationContext,

@@ -86,8 +86,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
       changesOnly === true ? options.minIndex : 0,
       held,
     );
-    // Return nothing for a removed node. Any caller may pass its ID, and its tasks and secrets stay
-    // in the store briefly.
+    // Return no assignments for a removed node. Requests with an unknown node ID pass the ACL
+    // check, and the node's tasks and secrets remain in the store for a short time.
     return found.value.node === undefined ? { ...found, value: NO_ASSIGNMENTS } : found;
   },
   "Swarm.Authorities": (state, _request, watch) => {

@@ -169,7 +169,7 @@ export class MemberReconciler {
       case "left":
         return this.#deregister(member.name);
       case "leaving":
-        return; // wait until it leaves or fails
+        return; // Wait until the member has left or failed.
       default:
         return unreachable(member.status);
     }

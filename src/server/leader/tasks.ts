@@ -124,8 +124,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
   }
 
   /**
-   * Stops the current term's tasks. Shutdown waits for their startup, which in turn waits for the
-   * previous term to end.
+   * Stops the current term's tasks. If they are still starting, they stop once startup has
+   * finished, which first requires the previous term's tasks to stop.
    */
   #end(): void {
     const scope = this.#term;

@@ -46,7 +46,7 @@ export function getCommandLogVersion(type: CommandType): number {
   return ENCODINGS[type].since;
 }
 
-/** Reports whether the cluster version decides if, or in what form, a command is written. */
+/** Reports whether a command's availability or encoding depends on the cluster version. */
 export function dependsOnVersion(type: CommandType): boolean {
   return getCommandLogVersion(type) > 0 || hasVersionedFields(type);
 }

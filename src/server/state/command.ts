@@ -22,8 +22,8 @@ export interface CommandDefinition<Body, Result> {
   /** The log version that introduced the command (`log-version.ts`). */
   readonly since: number;
   /**
-   * Set if the command can only be rejected before it changes anything, so that no save point is
-   * needed.
+   * Set if the command finishes all validation before it modifies any state, so that it never needs
+   * a rollback.
    */
   readonly neverHalfDone?: true;
   /** Converts the body to a more compact form for the log. */

@@ -16,14 +16,18 @@ const VERSIONED_ROOTS: ReadonlySet<string> = new Set(
   Object.keys(FIELD_VERSIONS).map((path) => path.slice(0, path.indexOf("/"))),
 );
 
-/** Reports whether a command's own body has fields that are newer than the command. */
+/**
+ * Reports whether a command's body has fields that were added in a later log version than the
+ * command itself.
+ */
 export function hasVersionedFields(type: string): boolean {
   return VERSIONED_ROOTS.has(type);
 }
 
 /**
- * Returns a command's body for servers of log version `version`, applying the policy of each newer
- * field. Does not modify `body`. Throws `unavailable` if a field with policy `reject` is set.
+ * Converts a command's body so that servers at log version `version` can apply it. Each newer field
+ * is handled according to its `MixedClusterPolicy`. Does not modify `body`. Throws `unavailable` if
+ * a field with policy `reject` is set.
  */
 export function downgradeBody(
   type: string,

@@ -24,10 +24,10 @@ export const MAX_EVENT_OUTPUT_LENGTH = 300;
  */
 export const MAX_ASSIGNMENT_HISTORY = 128;
 /**
- * Backpressure for assignment polling. When many tasks change, nodes pause between polls so that
- * responses and reports are batched. The load is a count of changes that decays with this time
- * constant. Each change above the threshold adds 1 ms of pause, up to a per-node allowance and an
- * absolute maximum.
+ * Backpressure settings for assignment polling. When many tasks change, nodes pause between polls
+ * so that responses and reports are batched. Load is measured as an exponentially decaying count of
+ * task changes. Each change above the threshold adds 1 ms to the pause, which is capped in
+ * proportion to the number of nodes and at `MAX_ASSIGNMENT_PAUSE_MS`.
  */
 export const ASSIGNMENT_LOAD_DECAY_MS = 3_000;
 export const ASSIGNMENT_LOAD_THRESHOLD = 1_200;

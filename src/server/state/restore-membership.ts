@@ -119,15 +119,17 @@ function keepTokens(transfer: MembershipTransfer): void {
     return;
   if (restored.objects.findId("aclTokens", caller.secretId) !== undefined) return;
   putRow(transfer, "aclTokens", caller);
-  // A backup without ACLs must not reopen `acl bootstrap` to anonymous callers.
+  // Mark ACLs as bootstrapped. Otherwise, restoring a backup without ACLs would let anonymous
+  // callers run `acl bootstrap`.
   if (restored.indexes.rows.get(TOPIC.aclBootstrap) === undefined)
     restored.indexes.rows.set(TOPIC.aclBootstrap, index);
 }
 
 /**
- * Deletes the unfinished tasks and the network attachments of nodes that are not members, so that
- * the scheduler replaces them immediately. Finished tasks stay, or completed jobs would run again.
- * The remaining rows get a new index, because agents cache them by index.
+ * Deletes the unfinished tasks and network attachments of nodes that are no longer cluster members,
+ * so that the scheduler replaces the tasks immediately. Finished tasks are retained so that
+ * completed jobs do not run again. The remaining rows get a new index to invalidate the agents'
+ * caches.
  */
 function detachAbsentNodes(transfer: MembershipTransfer): void {
   const { objects } = transfer.restored;

@@ -29,8 +29,8 @@ export class WatchHub {
   readonly #lengths = new Map<number, number>();
   #due: Waiter[] = [];
   /**
-   * Increases with every change. Detects a watch set that is armed too late and would miss a
-   * change.
+   * Incremented on every change. Used to detect a change between a read and the start of its wait,
+   * which the watch would otherwise miss.
    */
   version = 0;
 

@@ -57,7 +57,8 @@ export class Agents {
     }
 
     if (this.profile.config["acl"] !== undefined && this.profile.token === undefined) {
-      // The catalog cannot be read yet. This error replaces others once ACLs are initialized.
+      // The catalog is not readable yet, so poll for "ACL not found", which is only returned once
+      // ACLs are initialized.
       const readSelf = async () =>
         (await fetch(`http://${leader.host}:${HTTP_PORT}/v1/acl/token/self?token=unknown`)).text();
       await until("ACLs are initialized", async () => (await readSelf()).includes("ACL not found"));

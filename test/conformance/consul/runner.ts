@@ -192,7 +192,10 @@ export class ScenarioRunner {
   }
 }
 
-/** The length of the prefix is fixed for each scenario, since some responses depend on it. */
+/**
+ * Generates a random prefix. Its length is fixed for each scenario, because some responses depend
+ * on the length.
+ */
 function createPrefix(scenarioId: string): string {
   const stem = scenarioId.replace(/^.*\/|[^a-z0-9]/g, "").slice(0, 12);
   const letters = "abcdefghjkmnpqrstuvwxyz";

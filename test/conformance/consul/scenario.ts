@@ -11,7 +11,10 @@ export interface Scenario {
   readonly config?: JsonObject;
   /** Requires agents that no other scenario has used. */
   readonly fresh?: boolean;
-  /** A path whose index marks the start of the scenario, where no key can be written for that. */
+  /**
+   * The API path from which to read the scenario's starting Raft index, for scenarios that cannot
+   * write a key to obtain it.
+   */
   readonly base?: string;
   /** Requests before and after the steps. Their responses are not compared. */
   readonly setup?: readonly (Step | string)[];
@@ -60,7 +63,10 @@ interface RequestFields {
 }
 
 interface ComparisonFields {
-  /** The range of the response time in ms, which tells a woken query from one that timed out. */
+  /**
+   * The expected range of the response time in ms. Distinguishes a blocking query that was woken
+   * from one that timed out.
+   */
   readonly time?: readonly [number, number];
   /** Keeps only the list items that contain the scenario's prefix, or this text. */
   readonly mine?: boolean | string;
@@ -75,7 +81,10 @@ interface ComparisonFields {
   readonly contact?: "any";
   /** JSON fields that hold Raft indexes, besides CreateIndex and ModifyIndex. */
   readonly idxKeys?: readonly string[];
-  /** Compares keys and types only, stopping at the `open` fields; `count` adds their length. */
+  /**
+   * Compares only keys and types, without descending into the fields listed in `open`. With
+   * `count`, also compares the length of those fields.
+   */
   readonly shape?: boolean;
   readonly open?: readonly string[];
   readonly count?: boolean;

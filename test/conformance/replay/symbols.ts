@@ -118,7 +118,8 @@ function isConsistent(earlier: Binding, later: Binding): boolean {
     return symbolOrder === Math.sign(Number(later.value) - Number(earlier.value));
   if (later.kind !== "ver") return (symbolOrder === 0) === (later.value === earlier.value);
 
-  // The orchestrator may raise an object's version between two steps that recorded the same one.
+  // The orchestrator may increase an object's version between two steps, even if the recording has
+  // the same version for both.
   const [earlierObject, earlierVersion] = earlier.value.split(":");
   const [laterObject, laterVersion] = later.value.split(":");
   if (earlierObject !== laterObject) return true;

@@ -15,7 +15,10 @@ export interface Scenario {
   readonly managers?: number;
   /** Requires hosts that no other scenario has used or will use. */
   readonly fresh?: boolean;
-  /** Written to the CLI's working directory, as are those in a directory of the scenario's name. */
+  /**
+   * Files to write to the CLI's working directory, in addition to the files in the directory named
+   * after the scenario.
+   */
   readonly files?: Readonly<Record<string, string>>;
   /** May be nested. A string is short for `do`, `up` or `event`. */
   readonly steps: readonly (Step | string)[];
@@ -24,7 +27,7 @@ export interface Scenario {
 export interface Step {
   /** `docker ARGS…` or `METHOD PATH`, on h1 unless prefixed with a host as in `h2: `. */
   readonly do?: string;
-  /** Like `do`, but only records whether `until` came true. */
+  /** Runs a command like `do`, but records only whether the `until` condition was met. */
   readonly wait?: string;
   /** Waits until all replicas of this service are running. */
   readonly up?: string;

@@ -64,7 +64,7 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
     removeDirectory(directory);
   });
 
-  it("keeps the task after SIGTERM although gossip reports a failure", async () => {
+  it("keeps the task after SIGTERM even though gossip marks the node as failed", async () => {
     const tasks = await listTasks();
     await worker.stop();
     await untilWorkerIs("Unknown");

@@ -202,7 +202,7 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     );
   });
 
-  it("starts with its data, and applies the new key, once the cause is gone", async () => {
+  it("starts with its data intact and applies the new key once the error is fixed", async () => {
     resetDataDir();
     server.settings = baseSettings;
     await server.start();

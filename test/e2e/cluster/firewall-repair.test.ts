@@ -199,7 +199,7 @@ inNamespace(
         );
       });
 
-      it("lets only nodes reach a task's own port, and anyone its published and host-mode ports", async () => {
+      it("restricts task ports to cluster nodes but allows any client on published and host-mode ports", async () => {
         await until("a node reaches the task port", () => connects("peer", "10.9.1.1", 40001));
         for (const port of [8081, 40002])
           await until(`port ${port} responds`, () => connects("client", "10.9.1.1", port));
@@ -248,7 +248,7 @@ inNamespace(
         assert.doesNotMatch(rules(), /KVORUM-(PORT|PUBLISH|FORWARD)/);
       });
 
-      it("does not restrict task ports while the leader is too old to list the nodes", async () => {
+      it("does not restrict task ports while the leader runs a version that does not send the node list", async () => {
         nodes = undefined;
         await until("the rules are gone", () => !rules().includes("KVORUM"));
       });

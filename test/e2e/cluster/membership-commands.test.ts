@@ -106,7 +106,7 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
     await h3.join(h1, "manager");
   });
 
-  it("stops counting a manager that was demoted and removed while it was down", async () => {
+  it("excludes a manager from the quorum if it was demoted and removed while down", async () => {
     const nodes = (): Promise<readonly string[]> =>
       h1.lines(["node", "ls", "--format", "{{.Hostname}} {{.Status}} {{.ManagerStatus}}"]);
     await until(
@@ -128,7 +128,7 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
     );
   });
 
-  it("keeps autolock and its key when it forces a new cluster", async () => {
+  it("preserves autolock and the unlock key after --force-new-cluster", async () => {
     await h1.run(["swarm", "init", "--force-new-cluster", "--listen-addr", h1.address]);
     assert.equal(await h1.run(["swarm", "unlock-key", "-q"]), unlockKey);
     await crashAndUnlock(h1);
@@ -164,7 +164,7 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
     await crashAndUnlock(h1);
   });
 
-  it("is not locked after leave and an immediate crash", async () => {
+  it("starts unlocked after a crash that immediately follows swarm leave", async () => {
     await h1.run(["swarm", "leave", "--force"]);
     await h1.kill();
     await h1.start();

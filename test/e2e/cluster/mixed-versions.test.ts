@@ -78,7 +78,8 @@ class Scenario {
     await follower.stop();
     const leader = await this.cluster.leader();
     const stored = countInLog(leader, "Snapshot stored");
-    // Large values reach the share of the last snapshot's size that triggers the next one sooner.
+    // A snapshot is triggered when the log grows by a fraction of the last snapshot's size, so
+    // write large values to reach that threshold sooner.
     await until("the leader compacts its log", async () => {
       await leader.api.put("filler", `${Math.random()}`.padEnd(20_000));
       return countInLog(leader, "Snapshot stored") >= stored + 2;
@@ -155,13 +156,13 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   const { cluster, old } = scenario;
   const [upgraded, second, third] = [scenario.server(0), scenario.server(1), scenario.server(2)];
 
-  // An old leader, which sends a snapshot to a new follower.
+  // Test an old leader sending a snapshot to a new follower.
   await transferLeadership(cluster, third);
   await scenario.restartBySnapshot(upgraded, PROGRAM);
   await scenario.checkClients();
   await scenario.checkCli(PROGRAM, second);
 
-  // A new leader, which sends a snapshot to an old follower.
+  // Test a new leader sending a snapshot to an old follower.
   await transferLeadership(cluster, upgraded);
   await scenario.checkClients();
   const created = await tryCli(PROGRAM, upgraded, "network", "create", "--driver=overlay", "mixed");
@@ -185,7 +186,8 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
 
-  // New features stay available to a leader that has never heard from one of the servers.
+  // New features must remain available even if one server has been down since the new leader was
+  // elected.
   const stopped = await cluster.leader();
   await stopped.stop();
   const leader = await cluster.leader();
@@ -219,7 +221,7 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
 
 describe("a rolling upgrade", { concurrency: true }, () => {
   for (const build of OLD_BUILDS) {
-    it(`from ${build} keeps the cluster available with the leader on either side`, {
+    it(`from ${build} keeps the cluster available whether the leader runs the old or the new version`, {
       timeout: 340_000,
     }, async (t) => {
       const old = await oldProgram(t, build);

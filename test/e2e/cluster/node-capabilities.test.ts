@@ -80,7 +80,7 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
     removeDirectory(directory);
   });
 
-  it("explains why containers wait, and starts them when the engine appears", async () => {
+  it("reports why container tasks are pending and starts them once the engine is available", async () => {
     const common = ["service", "create", "--update-monitor", "1ms"];
     const service = manager.run([...common, "--name", "web", "--replicas", "5", "app"]);
     const job = manager.run([

@@ -27,7 +27,7 @@ describe("an agent without root", { timeout: 300_000 }, () => {
     assert.match(await user.run("kvorum service ls"), / 1\/1 /);
   });
 
-  it("gives secrets and configs to a process", async () => {
+  it("provides secrets and configs to a process task", async () => {
     await user.run(
       "printf hunter2 | kvorum secret create password -; printf blue | kvorum config create color -",
     );
@@ -39,7 +39,7 @@ describe("an agent without root", { timeout: 300_000 }, () => {
     assert.deepEqual(await waitForLogLines("reader", 1), [`hunter2 blue ${user.uid}`]);
   });
 
-  it("keeps a task pending, with the reason, if it needs limits or another user", async () => {
+  it("keeps a task pending and reports why if it requires resource limits or a different user", async () => {
     await user.run("kvorum service create -d --name limited --limit-memory 16M process sleep 1000");
     await user.run("kvorum service create -d --name other --user 12345 process sleep 1000");
     const shows = async (service: string, reason: RegExp): Promise<boolean> =>
@@ -50,7 +50,7 @@ describe("an agent without root", { timeout: 300_000 }, () => {
     );
   });
 
-  it("kills a daemon that left the task's session and environment", async () => {
+  it("kills a daemonized child that started a new session and cleared its environment", async () => {
     await user.run(
       `kvorum service create -d --name daemon process sh -c '(setsid env -i sh -c "echo \\$\\$; exec sleep 1000" &); sleep 1000'`,
     );

@@ -117,7 +117,7 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
     removeDirectory(directory);
   });
 
-  it("brings back the data and the old tokens, and keeps the token that restored it", async () => {
+  it("restores the data and the old tokens, and keeps the token used for the restore valid", async () => {
     await h2.run(["snapshot", "restore", backup]);
     assert.equal(await worker.run(["kv", "get", "greeting"]), "hello");
     for (const machine of machines) machine.token = oldToken;

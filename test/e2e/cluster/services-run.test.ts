@@ -61,7 +61,7 @@ describe("services on a dev agent", { timeout: 120_000 }, () => {
       child.on("close", (code) => resolve({ code, ...texts }));
     });
 
-  it("block service create until a job completes", async () => {
+  it("make `service create` wait until a job completes", async () => {
     const { code, out } = await kvorum(
       "service",
       "create",
@@ -84,7 +84,7 @@ describe("services on a dev agent", { timeout: 120_000 }, () => {
     assert.equal((await kvorum("service", "rm", "job")).code, 0);
   });
 
-  it("run as processes, appear in ps and why, serve requests and stop with the agent", async () => {
+  it("run as processes that serve requests, appear in `service ps` and `why`, and stop with the agent", async () => {
     const created = await kvorum(
       "service",
       "create",

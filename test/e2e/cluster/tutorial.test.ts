@@ -26,7 +26,10 @@ interface Step {
   /** The block's first line, such as `On node-2 and node-3`. */
   readonly target: string;
   readonly script: string;
-  /** The text block that follows, if any. Such a step is a query, and is safe to repeat. */
+  /**
+   * The expected output, taken from the text block that follows the script, if any. A step with
+   * expected output is read-only and safe to retry.
+   */
   readonly expected: string | undefined;
 }
 
@@ -67,7 +70,10 @@ class Host {
     this.#configDir = join(home, "etc");
   }
 
-  /** Runs a block and returns its standard output. Host commands take effect after the others. */
+  /**
+   * Runs a shell block and returns its standard output. Simulated host commands take effect after
+   * the block's other commands.
+   */
   async run(script: string): Promise<string> {
     const commands = script
       .replace(HOST_COMMAND, "")

@@ -10,7 +10,7 @@ import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 
 describe("an agent without root that can use a Docker engine", { timeout: 300_000 }, () => {
-  it("gives secrets and configs to a container with their owners and modes", async (t) => {
+  it("provides secrets and configs to a container with the configured owner and mode", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined)
       return cannotRun(t, `${missing} (secrets of containers without root)`);

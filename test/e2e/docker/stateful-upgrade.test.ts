@@ -211,7 +211,8 @@ describe("a web service and a database that the previous release deployed", () =
           )) === status,
       );
 
-    // The upgrade follows the manual: a server without the database goes first, and then leads.
+    // Upgrade as the manual describes: start with a server that does not run the database, then
+    // make it the leader.
     const containersBefore = await listContainers(hosts);
     const [first, second] = others.toReversed() as [Host, Host];
     await upgrade(first);
@@ -277,7 +278,7 @@ describe("a web service and a database that the previous release deployed", () =
       [],
       "no acknowledged write is lost",
     );
-    // The fourth start follows the power cut, which leaves no stop.
+    // The power failure records no stop, so the last two entries are both starts.
     assert.deepEqual(await readFromVolume("lifecycle"), [
       "start",
       "stop",

@@ -78,7 +78,7 @@ describe("supervision of process tasks", () => {
     assert.deepEqual(seen.sort(), [...variables, `KVORUM_TASK_ID=${row.id}`].sort());
   });
 
-  it("runs a program whose path contains an equals sign, and one without PATH", async () => {
+  it("runs a program when its path contains an equals sign or PATH is unset", async () => {
     mkdirSync(join(directory, "v=1"));
     symlinkSync("/bin/echo", join(directory, "v=1/echo"));
     assert.equal(

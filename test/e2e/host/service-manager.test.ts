@@ -60,7 +60,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
     return { socket, heard: () => readFileSync(log, "utf8").split("\n").filter(Boolean) };
   }
 
-  it("the agent sends ready, reloading and stopping, and hides NOTIFY_SOCKET from children", async (t) => {
+  it("the agent reports READY, RELOADING and STOPPING, and hides NOTIFY_SOCKET from child processes", async (t) => {
     if (!isInstalled(PYTHON)) return cannotRun(t, "python3 (systemd notifications)");
     const { socket, heard } = await listen("agent", t);
     const [address, envFile, file] = [

@@ -196,7 +196,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     };
   };
 
-  it("round-robin across tasks, track changes and survive an agent restart", async (t: TestContext) => {
+  it("balance connections across tasks, follow task changes and survive an agent restart", async (t: TestContext) => {
     if (missing !== undefined) return cannotRun(t, missing);
     const first = await startAgent();
     assert.equal(first.addresses.path, "kernel");

@@ -86,7 +86,7 @@ const TABLE: readonly {
 
 describe("checkLinearizable", () => {
   for (const { name, calls, good } of TABLE) {
-    it(`finds ${good ? "an order" : "no order"} when ${name}`, () => {
+    it(`reports a history as ${good ? "linearizable" : "not linearizable"} when ${name}`, () => {
       assert.equal(checkLinearizable(REGISTER, calls), good ? "linearizable" : "not linearizable");
     });
   }

@@ -5,7 +5,7 @@ import type { History, Operation } from "../checkers/history.ts";
 export type StoreInput =
   | { readonly kind: "set"; readonly key: string; readonly value: string }
   | { readonly kind: "delete"; readonly key: string }
-  /** `expected` is what the key held at `index`. */
+  /** A check-and-set write. `expected` is the key's value at `index`. */
   | {
       readonly kind: "cas";
       readonly key: string;

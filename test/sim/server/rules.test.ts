@@ -144,7 +144,7 @@ const SESSIONS: readonly {
 
 describe("findSessionViolation", () => {
   for (const { name, lines, fault } of SESSIONS) {
-    it(`${fault === undefined ? "allows" : "finds"}: ${name}`, () => {
+    it(`${fault === undefined ? "reports no violation" : "reports a violation"} for: ${name}`, () => {
       const found = findSessionViolation(history(lines), ["l"], () => false);
       if (fault === undefined) assert.equal(found, undefined);
       else assert.match(String(found), fault);
@@ -204,7 +204,7 @@ const WATCHES: readonly {
 
 describe("findWatchViolation", () => {
   for (const { name, lines, fault } of WATCHES) {
-    it(`${fault === undefined ? "allows" : "finds"}: ${name}`, () => {
+    it(`${fault === undefined ? "reports no violation" : "reports a violation"} for: ${name}`, () => {
       const found = findWatchViolation(history(lines), QUIET);
       if (fault === undefined) assert.equal(found, undefined);
       else assert.match(String(found), fault);

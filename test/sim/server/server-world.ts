@@ -42,7 +42,7 @@ const CALM_MS = 4_000;
 const SETTLE_MS = 2_500;
 const WAKE_WITHIN_MS = 500;
 const FINAL_CALLS_MS = 10_000;
-/** Fraction of the seeds without membership changes that use a LAN gossip pool. */
+/** Fraction of runs that use a LAN gossip pool. Applies only to runs without membership changes. */
 const POOLED_SHARE = 0.4;
 /**
  * A member that misses a broadcast catches up through push-pull with a random peer, every 30

@@ -91,7 +91,7 @@ describe("waiting for a service", () => {
     assert.match(out, /1 out of 1 complete/);
   });
 
-  it("returns immediately if the edit started no job run", async () => {
+  it("returns immediately if the update does not trigger a new job run", async () => {
     const { code } = await update({ Mode: { ReplicatedJob: {} } }, [
       { service: { JobStatus: { JobIteration: {} } }, tasks: [] },
     ]);

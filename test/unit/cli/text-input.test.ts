@@ -87,7 +87,7 @@ describe("commands that read a text file", () => {
   for (const { args, name, text, request } of COMMANDS) {
     const script = [{ request, answer: request.includes("/kv/") ? "true" : "{}" }];
 
-    it(`${args} sends the same request for ${name} in every encoding`, async () => {
+    it(`${args} sends the same request regardless of the text encoding of ${name}`, async () => {
       const expected = await run(args, name, Buffer.from(text), script);
       assert.equal(expected.requests[0]?.[0], request, expected.err);
       for (const [encoding, encode] of Object.entries(ENCODINGS))

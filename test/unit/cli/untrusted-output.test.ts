@@ -51,7 +51,7 @@ describe("service logs", () => {
 });
 
 describe("a Docker credential helper that fails", () => {
-  it("has its message reported", async () => {
+  it("causes the command to fail with the helper's error message", async () => {
     const directory = createTempDirectory("credentials");
     writeFileSync(join(directory, "config.json"), '{"credsStore":"test"}');
     writeFileSync(

@@ -112,7 +112,7 @@ describe("definition decoders (Consul 1.8.7)", () => {
     );
   });
 
-  it("ignores null for a field that was already set in a different case", () => {
+  it("ignores a null duplicate of a field whose name differs only in letter case", () => {
     assert.equal(decoders.catalog('{"Node":"n","node":null}').node.node, "n");
   });
 

@@ -291,7 +291,7 @@ describe("decodeSessionBody", () => {
       assert.equal(decodeSessionBody(body({ LockDelay: given })).lockDelayNs, nanoseconds));
   }
 
-  it("keeps the default check for a null first element of the check list", () => {
+  it("uses the default serfHealth check when the first element of NodeChecks is null", () => {
     assert.deepEqual(decodeSessionBody(body({ NodeChecks: [null, "c"] })).nodeChecks, [
       "serfHealth",
       "c",

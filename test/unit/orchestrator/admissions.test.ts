@@ -57,7 +57,7 @@ describe("concurrent admissions", () => {
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
   });
 
-  it("leaves one node when the same agent joins twice", async () => {
+  it("keeps only one node when the same agent joins twice", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));

@@ -94,7 +94,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
 }
 
 describe("the restart grace period", () => {
-  it("ends when the agent is admitted again before gossip noticed its absence", async () => {
+  it("ends when the agent rejoins before gossip has detected that it stopped", async () => {
     await using swarm = await startCluster();
     await announceStop(swarm);
     await swarm.run(200);
@@ -149,7 +149,7 @@ describe("a longer heartbeat period", () => {
 describe("the code of a node status", () => {
   const address = "10.0.0.1";
 
-  it("is recognized in the messages that earlier versions stored", () => {
+  it("is derived from the status message for nodes stored by earlier versions", () => {
     assert.equal(
       getNodeStatusCode({ state: "down", message: "the node has left the cluster", address }),
       "left",

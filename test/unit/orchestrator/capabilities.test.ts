@@ -15,7 +15,7 @@ import { ApiSwarm } from "./control/support.ts";
 const CONTAINER = { ContainerSpec: { Image: "web" } };
 const PROCESS = { ContainerSpec: { Image: "process", Args: ["true"] } };
 
-/** A task template for each capability that needs it. */
+/** Maps each capability to a task template that requires it. */
 const TEMPLATES: Readonly<Record<Capability, object>> = {
   containers: CONTAINER,
   processes: PROCESS,
@@ -188,7 +188,7 @@ describe("an engine outage", () => {
     assert.deepEqual(swarm.running(id), ["1@n2"]);
   });
 
-  it("leaves running tasks alone while it is recent, and replaces containers once it is lost", async () => {
+  it("keeps running tasks at first, and reschedules containers once the engine is reported lost", async () => {
     await using swarm = await createSwarm(["n1"]);
     const id = await createService(swarm, TEMPLATES.overlay);
     const processId = await createService(swarm, PROCESS, { Name: "api" });
@@ -203,7 +203,7 @@ describe("an engine outage", () => {
     assert.deepEqual([swarm.running(id), swarm.running(processId)], [["1@n2"], ["1@n1"]]);
   });
 
-  it("takes lost containers out of traffic, and keeps them if the engine recovers first", async () => {
+  it("removes containers from load balancing, but keeps them if the engine recovers before they are replaced", async () => {
     await using swarm = await createSwarm(["n1"]);
     const id = await createService(swarm, TEMPLATES.overlay);
     await swarm.run(1_000);

@@ -223,7 +223,7 @@ describe("the workload of a service", () => {
 
 for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.entries(edits))) {
   describe(`an edit of ${name}`, () => {
-    it("does not run a job again", async () => {
+    it("does not rerun a job", async () => {
       await using swarm = await start({ Mode: { ReplicatedJob: {} } });
       const ids = listTaskIds(swarm);
       edit(swarm, change);
@@ -341,7 +341,7 @@ describe("rollback", () => {
   };
   for (const [name, interrupt] of Object.entries(interruptions)) {
     for (const FailureAction of ["rollback", "pause"] as const) {
-      it(`returns ${FailureAction === "pause" ? "manually" : "automatically"} to the last healthy version after ${name}`, async () => {
+      it(`restores the last healthy version ${FailureAction === "pause" ? "on request" : "automatically"} after ${name}`, async () => {
         await using swarm = await start({
           UpdateConfig: { ...UPDATE, FailureAction },
           RollbackConfig: UPDATE,

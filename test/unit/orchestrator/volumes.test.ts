@@ -102,7 +102,7 @@ const DISTURBANCES: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void> |
 describe("a slot with a named local volume", () => {
   for (const [name, disturb] of Object.entries(DISTURBANCES)) {
     for (const legacy of [false, true]) {
-      it(`stays on its node through ${name}${legacy ? " if it predates bindings" : ""}`, async () => {
+      it(`stays on its node after ${name}${legacy ? " if it was created before volume bindings existed" : ""}`, async () => {
         await using swarm = await startDatabase();
         if (legacy) {
           forgetBindings(swarm);
@@ -128,7 +128,7 @@ describe("a slot with a named local volume", () => {
     assert.deepEqual([...nodes], ["n1"]);
   });
 
-  it("is adopted from an earlier version without a task being touched", async () => {
+  it("gets a volume binding after an upgrade without any change to its tasks", async () => {
     await using swarm = await startDatabase();
     const before = swarm.tasks("db");
     forgetBindings(swarm);
@@ -137,7 +137,7 @@ describe("a slot with a named local volume", () => {
     assert.equal(swarm.service("db").volumeBindings?.[1]?.nodeId, "n1");
   });
 
-  it("follows a running task that a leader of an earlier version placed elsewhere", async () => {
+  it("is rebound to the node of its running task if an older leader scheduled the task elsewhere", async () => {
     await using swarm = await startDatabase();
     swarm.putService({
       ...swarm.service("db"),
@@ -193,7 +193,7 @@ describe("a slot with a named local volume", () => {
     assert.deepEqual(swarm.running("db"), ["1@n2"]);
   });
 
-  it("is not bound by a node that rejected its first task", async () => {
+  it("is not bound to a node that rejected its first task", async () => {
     await using swarm = await startDatabase(
       {},
       { behaviour: { prepares: ({ nodeId, serviceId }) => serviceId !== "db" || nodeId !== "n1" } },
@@ -202,7 +202,7 @@ describe("a slot with a named local volume", () => {
     assert.match(swarm.running("db").join(), /^1@n[23]$/);
   });
 
-  it("is refilled before lower slots that have no data", async () => {
+  it("is filled before lower-numbered slots without data when the service scales up", async () => {
     await using swarm = await startDatabase({ Mode: { Replicated: { Replicas: 0 } } });
     swarm.putService({
       ...swarm.service("db"),
@@ -254,7 +254,7 @@ describe("failover of a slot with a mount", () => {
       ["a tmpfs", { Type: "tmpfs", Target: "/data" }, true],
     ];
   for (const [name, mount, moves, label] of cases) {
-    it(`${moves ? "happens" : "does not happen"} for ${name}`, async () => {
+    it(`${moves ? "reschedules" : "does not reschedule"} the task for ${name}`, async () => {
       await using swarm = await startDatabase({
         TaskTemplate: template("db:1", {}, mount),
         Labels: label === undefined ? {} : { [VOLUMES_LABEL]: label },

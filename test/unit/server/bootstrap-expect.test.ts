@@ -22,7 +22,7 @@ function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapPromi
 }
 
 describe("BootstrapPromises", () => {
-  it("promises one coordinator and server set at a time, until the promise expires", () => {
+  it("commits to only one coordinator and server set until that promise expires", () => {
     const at = { nowMs: 0 };
     const promises = createPromises(at);
     const one = { founder: "a", servers: ["a", SELF, "c"] };

@@ -68,7 +68,7 @@ describe("LockHandover", () => {
       assert.equal(turns.begin(value), undefined);
   });
 
-  it("delays the previous holder until the waiter has tried or its turn has expired", async () => {
+  it("blocks the previous holder until a waiter attempts to acquire the lock or the grace period expires", async () => {
     for (const tries of [true, false]) {
       const { clock, turns, look } = createHandover(1);
       const free = entry("", 1);

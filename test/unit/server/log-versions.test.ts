@@ -28,7 +28,7 @@ function createLeader(clusterVersion: number) {
 }
 
 describe("LogVersionTracker", () => {
-  it("allows only version 0 until every server has reported to this leader", () => {
+  it("allows only log version 0 until every server has reported its version to the current leader", () => {
     const { versions, changeRole } = createLeader(0);
     assert.equal(versions.common, 0);
     versions.setReported(1);
@@ -60,7 +60,7 @@ describe("LogVersionTracker", () => {
     assert.equal(versions.negotiation, undefined);
   });
 
-  it("rejects a server older than the version that is in use or being raised to", () => {
+  it("rejects a joining server that is older than the current or pending cluster version", () => {
     const { versions } = createLeader(1);
     assert.throws(() => versions.checkCanJoin({ address: "a:1" }), {
       code: "conflict",
@@ -75,7 +75,7 @@ describe("LogVersionTracker", () => {
 });
 
 describe("checkRestorable", () => {
-  it("rejects exactly the backups that are newer than the oldest server", async () => {
+  it("rejects a backup only if its version is newer than the oldest server supports", async () => {
     for (const backupVersion of [0, 1, 2]) {
       const chunks = snapshotChunks(createHarnessAtVersion(backupVersion));
       const archive = { chunks: () => chunks } as unknown as SnapshotArchive;

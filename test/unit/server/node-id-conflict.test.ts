@@ -21,11 +21,11 @@ function conflictWith(
   return findNodeIdConflict(context as unknown as ServerContext, { id, node: "other" });
 }
 
-describe("a node ID under a second name", () => {
+describe("a node ID registered under a different node name", () => {
   const original = { name: "original", address: "10.0.0.1:8301", status: "alive" };
   const other = { name: "other", address: "10.0.0.2:8301", status: "alive" };
 
-  it("is rejected while the first agent runs, in either case", () => {
+  it("is rejected while the original agent is running, regardless of the ID's letter case", () => {
     for (const id of [ID, ID.toUpperCase()])
       assert.match(
         conflictWith([original, other], id) ?? "",
@@ -33,7 +33,7 @@ describe("a node ID under a second name", () => {
       );
   });
 
-  it("is a rename when the first name has failed, has the same address, or has no agent", () => {
+  it("is treated as a rename if the original node has failed, has the same address or has no agent", () => {
     assert.equal(conflictWith([{ ...original, status: "failed" }, other]), undefined);
     assert.equal(conflictWith([original, { ...other, address: original.address }]), undefined);
     assert.equal(conflictWith([]), undefined);

@@ -155,7 +155,7 @@ describe("a UUID in upper case", () => {
     }
   });
 
-  it("is the same accessor as its lower-case form", async () => {
+  it("is treated as the same accessor ID as its lowercase form", async () => {
     const accessorId = "abcdef00-0000-4000-8000-000000000001";
     const create = (id: string): Promise<string> =>
       writeAcl({ kind: "token", isNew: true, token: { ...TOKEN_INPUT, accessorId: id } });

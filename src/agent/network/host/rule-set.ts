@@ -12,8 +12,8 @@ export interface IptablesHook {
   readonly chain: string;
   readonly rule: string;
   /**
-   * If the chain contains this rule, the hook is inserted after it. Otherwise the hook is inserted
-   * at the top.
+   * An existing rule to insert the hook after. If it is not in the chain, the hook is inserted at
+   * the top.
    */
   readonly after?: string;
 }

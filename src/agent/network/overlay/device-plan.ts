@@ -14,8 +14,9 @@ export interface DesiredDevices {
 }
 
 /**
- * Returns the `ip -batch` lines that bring one network's devices from `links` to the desired state.
- * The VXLAN device has to be created beforehand, because that happens in another namespace.
+ * Returns the `ip -batch` commands that update one network's devices from their current state
+ * (`links`) to the desired state. The caller must create the VXLAN device first, because it is
+ * created in a different namespace.
  */
 export function planDevices(
   { network, mac, ports, services }: DesiredDevices,

@@ -91,7 +91,8 @@ export class OverlayDevices {
         await this.#attach(network, endpointId, forwarding);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        // The kernel may have changed since the last pass. Repair it and try once more.
+        // The kernel's network state may have changed since the last reconciliation. Reconcile and
+        // retry once.
         await this.#reconcile();
         await this.#attach(network, endpointId, forwarding);
       }
@@ -229,7 +230,9 @@ export class OverlayDevices {
     return inUse;
   }
 
-  /** Takes the kernel's state as the desired state, until the cluster provides a newer one. */
+  /**
+   * Adopts the kernel's current state as the desired state until the next update from the cluster.
+   */
   async #adopt(
     vxlanId: number,
     bridge: NetworkLink | undefined,

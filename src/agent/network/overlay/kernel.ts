@@ -36,7 +36,7 @@ const NSFS_MAGIC = "6e736673";
 
 /** Reads and changes network devices through iproute2. Methods reject with `unavailable`. */
 export class KernelNetworkClient {
-  /** The rules in the overlay namespace. */
+  /** Manages the iptables rules in the overlay network namespace. */
   readonly firewall: Firewall;
   readonly #processes: Processes;
   /** Paths of open file descriptors that keep namespaces alive, by namespace name. */

@@ -98,8 +98,8 @@ export class KernelForwarder implements Disposable {
   }
 
   /**
-   * Makes the kernel's rules match the routes. Resolves with whether the rules in use had to
-   * change, and rejects with `unavailable`. Calls must not overlap.
+   * Updates the iptables rules to match the routes, and returns whether any active rule changed.
+   * Rejects with `unavailable` on failure. Must not be called concurrently.
    */
   async update(all: readonly KernelRoute[], { verify }: ReconcilePass): Promise<boolean> {
     // Without the conntrack tool, forward only TCP: UDP clients would stay pinned to removed tasks.

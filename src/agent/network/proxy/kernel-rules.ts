@@ -73,8 +73,8 @@ const HOOKS: readonly IptablesHook[] = [
     rule: `-m addrtype --dst-type LOCAL -j ${PUBLISH_CHAINS.destination}`,
   },
   { table: "nat", chain: "POSTROUTING", rule: `-j ${PUBLISH_CHAINS.source}` },
-  // Operators filter published ports in DOCKER-USER, so it must see each packet before we accept
-  // it.
+  // Insert this rule after DOCKER-USER, so that an operator's filters for published ports run
+  // before the packet is accepted.
   {
     table: "filter",
     chain: "FORWARD",
@@ -169,8 +169,8 @@ export function buildKernelRules(ports: PortChains, version: IpFamily["version"]
   const filter = new Map([
     [PUBLISH_CHAINS.forward, [`-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j ACCEPT`]],
   ]);
-  // Conntrack forgets a connection that a task refuses. Dropping the rejection makes the client
-  // retransmit its SYN, which then goes to the next task.
+  // When a task refuses a connection, conntrack deletes its entry. Drop the rejection packet, so
+  // that the client retransmits its SYN and is routed to the next task.
   const retry = [
     "-p tcp -m tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP",
     `${UNREACHABLE[version]} -j DROP`,

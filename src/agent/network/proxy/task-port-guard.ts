@@ -166,8 +166,8 @@ function guardRules(
     ({ Protocol = "tcp", PublishedPort }) =>
       `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`,
   );
-  // Allow connections from local containers, since other nodes also accept them under this node's
-  // address.
+  // Allow connections from local containers. They can already reach other nodes' backend ports,
+  // because their traffic is masqueraded with this node's address.
   const bridges = (actual["nat"]?.get("POSTROUTING") ?? []).flatMap(
     (rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? [],
   );

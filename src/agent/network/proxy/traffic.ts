@@ -207,7 +207,8 @@ export class TrafficRouter implements AsyncDisposable {
         this.#ports.update(changes, port.nodeId);
         tookMs += clock.now();
         this.#save();
-        // the next request confirms that removed tasks receive no new connections
+        // Update the kernel first, because the next request tells the leader that removed tasks no
+        // longer receive new connections.
         await this.#updateKernelRoutes();
         seen = changes.seen;
         await this.#throttle(ROUTING_THROTTLE_FACTOR * tookMs, signal);

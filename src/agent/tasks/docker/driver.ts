@@ -102,7 +102,7 @@ export class EngineDriver implements TaskDriver {
     });
     for (const [name, endpoint] of attachments.endpoints.slice(1)) {
       const body = { Container: taskName(task), EndpointConfig: endpoint };
-      // 403 means that it is already connected.
+      // Status 403 means that the container is already connected to the network.
       await withTaskError(
         () =>
           this.#engine.request({
@@ -250,7 +250,10 @@ export class EngineDriver implements TaskDriver {
     await this.#networks.keepOnly(ids);
   }
 
-  /** Creates the container. `pullError` explains why the engine does not have the image. */
+  /**
+   * Creates the container. `pullError` is the error from the image pull, reported if the image is
+   * missing.
+   */
   async #create(
     task: TaskRow,
     {

@@ -18,16 +18,22 @@ export interface ImagePullerOptions {
 interface Pull {
   /** Resolves when the pull has ended, with its error if it failed. */
   readonly result: Promise<Error | undefined>;
-  /** Set when the registry has served the manifest, which is when the engine starts to respond. */
+  /**
+   * Whether the engine has started to respond, which means that the registry has served the
+   * manifest.
+   */
   hasStarted: boolean;
 }
 
-/** Pulls the image of each task, so that a tag runs whatever the registry currently serves. */
+/** Pulls the image for each task, so that a tag resolves to the latest image in the registry. */
 export class ImagePuller {
   readonly #options: ImagePullerOptions;
   /** Pulls in progress, shared by tasks of the same service version. */
   readonly #pulls = new Map<string, Pull>();
-  /** By registry: the time until which tasks with a local image do not wait for that registry. */
+  /**
+   * Maps each unresponsive registry to the end of its backoff period. Until then, tasks use their
+   * local image without waiting for a pull.
+   */
   readonly #unresponsiveUntil = new Map<string, number>();
 
   constructor(options: ImagePullerOptions) {

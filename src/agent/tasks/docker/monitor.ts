@@ -14,7 +14,10 @@ import {
 } from "../limits.ts";
 
 export interface EngineMonitorOptions {
-  /** The client of the container driver. It is suspended while the engine is unusable. */
+  /**
+   * The Docker client that the container driver uses. It is suspended while the engine is
+   * unavailable.
+   */
   readonly engine: Engine;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -131,8 +134,8 @@ export class EngineMonitor {
   #recordFailure(reason: string, elapsedMs: number): void {
     const { engine, clock } = this.#options;
     engine.suspend(new KvorumError("unavailable", reason));
-    // Cap the elapsed time, so that another probe can run if the agent itself was paused during
-    // this one.
+    // Cap the elapsed time in case the agent itself was paused during the probe. This leaves time
+    // for another probe before the containers are considered lost.
     const remainingMs = ENGINE_OUTAGE_THRESHOLD_MS - Math.min(elapsedMs, ENGINE_PROBE_TIMEOUT_MS);
     this.#lostTimer ??= clock.after(remainingMs, () =>
       this.#setOutage({ reason: this.#outage?.reason ?? reason, isLost: true }),

@@ -104,7 +104,8 @@ export class EngineNetworks {
       mode ??= name;
       const bare = addresses.map((one) => one.slice(0, one.indexOf("/")));
       for (const one of bare) this.#shared?.expect(networkId, one);
-      // The engine's DNS would return only the containers on its own node.
+      // Use the agent's resolver on overlay networks, because Docker's embedded DNS resolves only
+      // local containers.
       const gateways = isShared ? this.#getResolvers(network) : [];
       resolvers.push(...gateways);
       const names =

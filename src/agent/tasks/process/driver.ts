@@ -92,7 +92,8 @@ export class ProcessDriver implements TaskDriver {
       throw new TaskError("No command given: what follows the image name `process` is the command");
     if (stopSignal && !this.#options.detached.isSignal(stopSignal))
       throw new TaskError(`Invalid signal: ${stopSignal}`);
-    // The API rejects these options. A service that an earlier version accepted must still run.
+    // The API now rejects these options, but only warn here so that services created by an earlier
+    // version keep running.
     const options = getUnsupportedProcessOptions(task.spec).join(", ");
     if (options !== "")
       this.#options.logger.warn("Ignoring options that do not apply to a process", {
@@ -228,8 +229,8 @@ export class ProcessDriver implements TaskDriver {
     const { taskFiles } = this.#options;
     await taskFiles.createDirectory(work.task.id, { uid: -1, gid: -1 });
     for (const { kind, name, uid, gid } of await taskFiles.write(work, expansion, getPayloadPath)) {
-      // ID 0 is the default, so accept it: a non-root agent runs the process as its own user, which
-      // owns the file.
+      // Accept a UID or GID of 0, which is the default. With a non-root agent, the process runs as
+      // the agent's user, who owns the file.
       const { fixedOwner } = taskFiles;
       if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
         throw new TaskError(
@@ -374,7 +375,7 @@ export class ProcessDriver implements TaskDriver {
     }
   }
 
-  /** Timestamps and rotates a task's output until the signal aborts, and once more after that. */
+  /** Timestamps and rotates a task's output until the signal aborts, then runs one final pass. */
   async #maintainOutput(taskId: string, signal: AbortSignal): Promise<void> {
     try {
       await this.#output(taskId).maintain(signal);

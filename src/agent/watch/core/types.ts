@@ -37,7 +37,10 @@ export type WatchEvent =
   | { readonly kind: "handled" }
   | { readonly kind: "waited" };
 
-/** An action for the driver to perform. The last effect of a step produces the next event. */
+/**
+ * An action that the state machine asks its caller to perform. The result of a step's last action
+ * becomes the next event.
+ */
 export type WatchEffect =
   /** Run the query, without blocking if `index` is `undefined`. */
   | { readonly kind: "ask"; readonly index: string | undefined }

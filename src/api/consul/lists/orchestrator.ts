@@ -38,7 +38,8 @@ export const listDeploymentRows: UiListHandler = async (call, context) => {
 
 function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): ListRow {
   const { Mode, TaskTemplate, Name, Labels } = spec;
-  // A service that is not replicated has no fixed count, so one running task counts as healthy.
+  // Only replicated services have a desired task count. Other services are healthy if at least one
+  // task is running.
   const wanted = "Replicated" in Mode ? (Mode.Replicated?.Replicas ?? 1) : undefined;
   const status: RowStatus =
     running >= (wanted ?? 1)

@@ -154,7 +154,7 @@ export const catalogRoutes: readonly Route[] = [
       const errorMessage = getConsistencyError(call, context);
       if (errorMessage !== undefined) {
         const list = writeStringList(await context.backend.call("Catalog.Datacenters", {}));
-        // Consul does not stop after this error, so the list follows the message.
+        // Match Consul, which appends the datacenter list to this error message.
         return textResponse(
           400,
           errorMessage +

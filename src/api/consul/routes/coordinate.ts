@@ -73,7 +73,7 @@ export const coordinateRoutes: readonly Route[] = [
           node: call.name,
           options,
         });
-        // Echo the name as requested.
+        // Return the node name exactly as the client spelled it.
         const found = filterBySegment(call, value).map((one) => ({ ...one, node: call.name }));
         return found.length === 0
           ? emptyResponse(404)

@@ -94,7 +94,8 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
     return bytesResponse("application/vnd.docker.raw-stream", logs);
   }
   if (logs !== undefined) return toRouteResponse(logs);
-  // These requests restart the agent inside its process, and the client needs their real outcome.
+  // These requests restart the agent in-process. Keep the connection open so that the client still
+  // receives the response.
   if (MEMBERSHIP_PATHS.has(request.path) || request.path === "/swarm/unlock")
     call.source.surviveRestart?.();
   const localResponse = swarm?.response(request, token);

@@ -20,7 +20,8 @@ export class NodeIdIndex {
     if (gone || id === "" || pool === undefined || holderName === name) return undefined;
     const holder = holderName === undefined ? undefined : pool.member(holderName);
     const isInUse = holder?.status === "alive" && holder.tags.get("id")?.toLowerCase() === id;
-    // Allow the same address, which indicates an agent restarted under a new name.
+    // A duplicate ID at the same address is allowed, because it means that the agent restarted
+    // under a new name.
     if (isInUse && (holder.ip !== ip || holder.port !== port)) {
       return `its node id "${id}" is in use by the running member "${holder.name}"; a cloned machine needs an empty data directory`;
     }

@@ -116,9 +116,9 @@ export class GossipCore {
   }
 
   /**
-   * Like `dueMs`, but skips gossip rounds that have nothing to send. Use it when the caller has no
-   * broadcasts of its own. No round is skipped during a probe or suspicion, because a late round is
-   * how a local stall is detected.
+   * Returns the time of the next tick like `dueMs`, but skips gossip rounds that have nothing to
+   * send. Use it when the caller has no broadcasts queued. Rounds are never skipped during a probe
+   * or suspicion, because their timer is needed to detect event-loop stalls.
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;

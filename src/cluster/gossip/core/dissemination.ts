@@ -60,8 +60,8 @@ export class Dissemination {
   }
 
   /**
-   * Sends messages and piggybacks queued broadcasts, but only if `name` is a known member at that
-   * address. Otherwise spoofed pings could exhaust the broadcasts' retransmissions.
+   * Sends messages to an address. Queued broadcasts are piggybacked only if `name` is a known
+   * member at that address, so that spoofed pings cannot use up the broadcasts' retransmissions.
    */
   send(
     to: Address,

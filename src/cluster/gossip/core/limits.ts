@@ -14,8 +14,8 @@ export const MAX_ITEMS_PER_LTIME = 256;
 /** Maximum size of a relayed message, which must fit in one datagram. */
 export const RELAY_BYTES_MAX = 1400;
 /**
- * Maximum times an unconfirmed suspicion is extended when this node is at its worst health score
- * and would otherwise declare most of the pool dead.
+ * Maximum number of times that an unconfirmed suspicion timeout is extended. A node extends the
+ * timeout when it is unhealthy itself and would otherwise declare most of the pool dead.
  */
 export const MAX_SUSPICION_EXTENSIONS = 3;
 /** Minimum pool size for extending suspicions. In smaller pools, a majority is not meaningful. */

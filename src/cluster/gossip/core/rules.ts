@@ -294,8 +294,8 @@ function isAddress(ip: Uint8Array | undefined): boolean {
 }
 
 /**
- * Requires all six version bytes. One member without versions would cause every push/pull in the
- * pool to be rejected.
+ * Returns whether all six protocol version bytes are present and the memberlist range is valid.
+ * Admitting a member without versions would cause every push/pull in the pool to be rejected.
  */
 function areVersionsSane(versions: Uint8Array | undefined): boolean {
   if (versions === undefined || versions.length < 6) return false;

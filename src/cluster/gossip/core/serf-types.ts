@@ -28,8 +28,8 @@ export interface SerfOptions {
   /** How long until a departed member is reaped, normally 24 h. */
   readonly tombstoneTimeoutMs: number;
   /**
-   * Interval between reconnect attempts, normally 30 s. Ten times shorter for five minutes after a
-   * failure.
+   * Interval between reconnect attempts, normally 30 s. For the first five minutes after a member
+   * fails, attempts are ten times as frequent.
    */
   readonly reconnectIntervalMs: number;
   readonly retransmitMult: number;
@@ -63,7 +63,7 @@ export type SerfEvent =
   | { readonly kind: "merge"; readonly state: SerfState; readonly ignoreOld: boolean }
   /** This node joined a pool; broadcast a join intent. */
   | { readonly kind: "joined" }
-  /** Broadcast a leave intent. A `leave-told` effect follows. */
+  /** Broadcast a leave intent. The core emits `leave-told` when the broadcast has finished. */
   | { readonly kind: "leave" }
   /** Mark a failed member as left on all nodes. `prune` also removes it. */
   | { readonly kind: "force-leave"; readonly node: string; readonly prune: boolean }

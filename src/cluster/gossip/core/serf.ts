@@ -187,7 +187,7 @@ export class SerfCore {
       case "conflict":
       case "key-request":
       case "key-response":
-        return; // only meaningful inside a push/pull, query or response
+        return; // These messages are valid only inside a push/pull, query or response.
       default:
         return unreachable(message);
     }
@@ -254,9 +254,9 @@ export class SerfCore {
 }
 
 /**
- * Orders the Serf messages of one datagram so that events come last, sorted by Lamport time.
- * Senders pack the longest and newest first. Serf processes them in reverse, which orders only
- * events of equal length.
+ * Orders the Serf messages of one datagram so that user events come last, sorted by Lamport time.
+ * Sorting is needed because senders order messages by size and then newest first. Serf simply
+ * reverses that order, which is chronological only for events of equal size.
  */
 export function sortEventsByTime(messages: readonly SerfMessage[]): readonly SerfMessage[] {
   const events = messages.filter((message) => message.kind === "event");

@@ -33,7 +33,7 @@ export type Effect =
    */
   | { readonly kind: "accepted"; readonly first: Index; readonly last: Index; readonly term: Term }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly reason: string }
-  /** Reads of this batch are safe once `index` is applied. */
+  /** The linearizable reads in this batch can be served once `index` is applied. */
   | { readonly kind: "read-ready"; readonly batch: number; readonly index: Index }
   | { readonly kind: "transfer-failed"; readonly to: NodeId; readonly reason: string }
   /** Discard entries up to and including `upTo`. Must be ordered with the surrounding writes. */

@@ -33,8 +33,8 @@ export function tickElection(state: CoreState, counted: number): void {
 }
 
 /**
- * Shortens the election timeout after the connection to the leader breaks. The follower then waits
- * only until the leader's lease can no longer be valid.
+ * Shortens the election timeout after the connection to the leader breaks, so that the follower
+ * campaigns as soon as the leader's lease has expired.
  */
 export function handleLeaderUnreachable(state: CoreState, id: NodeId): void {
   if (state.role !== "follower" || state.leader !== id || state.disconnectTimeout !== undefined)

@@ -7,15 +7,16 @@ export type RaftEvent =
   /** Must be sent once, before any other event. */
   | { readonly kind: "start" }
   /**
-   * Advances time. `elapsed` is the real number of ticks (at least 1), and `counted` (default 1) is
-   * how many the driver scheduled. Election timers use `counted` so that a stall does not trigger
-   * them; leases use `elapsed`.
+   * Advances time. `elapsed` is the number of ticks that actually passed (at least 1). `counted`
+   * (default 1) excludes the ticks lost to an event-loop stall. Election timers use `counted`, so
+   * that a stall does not trigger an election. Leases use `elapsed`.
    */
   | { readonly kind: "tick"; readonly elapsed: number; readonly counted?: number }
   | { readonly kind: "receive"; readonly from: NodeId; readonly message: RaftMessage }
   /**
-   * Proposes commands. The same step emits an `accepted` or `refused` effect, as it does for
-   * `change`, `bootstrap` and `transfer`. For `read`, it can emit only `refused`.
+   * Proposes commands. The core responds in the same step with an `accepted` or `refused` effect.
+   * The `change`, `bootstrap` and `transfer` events work the same way. A `read` event gets an
+   * immediate response only if it is refused.
    */
   | { readonly kind: "propose"; readonly commands: readonly Uint8Array[] }
   | { readonly kind: "change"; readonly change: MembershipChange }
@@ -40,7 +41,7 @@ export type RaftEvent =
   | { readonly kind: "resign" }
   /** A snapshot of the applied state is stored. */
   | { readonly kind: "snapshot-saved"; readonly meta: SnapshotMeta; readonly sizeBytes: number }
-  /** The bytes of the incoming snapshot at `index` are written up to `offset`. */
+  /** The incoming snapshot at `index` has been written to disk up to byte `offset`. */
   | { readonly kind: "chunk-written"; readonly index: Index; readonly offset: number }
   /** The incoming snapshot has been stored and restored. */
   | { readonly kind: "installed"; readonly meta: SnapshotMeta; readonly sizeBytes: number }

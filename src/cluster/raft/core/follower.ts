@@ -15,8 +15,8 @@ export function handleAppend(state: CoreState, from: NodeId, message: Append): v
   const { log } = state;
   const last = asIndex(message.prevIndex + message.entries.length);
   if (message.prevIndex < state.commit && log.termAt(message.prevIndex) === undefined) {
-    // The preceding entry is compacted, so it is committed and matches. The leader resumes from our
-    // commit index.
+    // The entry at `prevIndex` has been compacted, so it is committed and must match the leader's.
+    // Tell the leader to resume from this server's commit index.
     state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: state.commit });
     return;
   }

@@ -55,7 +55,8 @@ export function appendConfiguration(
     configuration,
   };
   state.configs.append([entry]);
-  lead.syncPeers(state); // before appending, so that a new peer is sent this entry first
+  // Update the peers first, so that a new peer's replication starts at this entry.
+  lead.syncPeers(state);
   state.log.append([entry]);
   state.out.writeEntries([entry]);
   for (const peer of lead.list) replicate(state, lead, peer);

@@ -42,14 +42,14 @@ export class Leadership {
   readonly reads = new ReadQueue();
   transfer: LeadershipTransfer | undefined;
   /**
-   * Invalidates the lease while a `timeout-now` may be in flight, until its target acknowledges a
-   * later heartbeat.
+   * Disables the leader lease while a TimeoutNow message may be in flight. Cleared when the
+   * transfer target acknowledges a later heartbeat.
    */
   leaseBlock: { readonly to: NodeId; readonly sent: number } | undefined;
   heartbeatElapsed = 0;
   /**
-   * The last log index one election timeout ago. A learner that has reached it may be promoted
-   * (thesis §4.2.1).
+   * The leader's last log index as of one election timeout ago. A learner that has replicated this
+   * index counts as caught up and may be promoted (thesis §4.2.1).
    */
   caughtUpAt: Index = asIndex(0);
   lastIndexMark: Index = asIndex(0);
@@ -139,8 +139,7 @@ export class Leadership {
   }
 
   /**
-   * Returns the most recent time, in ticks excluding stalls, by which a quorum had responded
-   * (thesis §6.2).
+   * Returns the logical time, in ticks, at which the leader last heard from a quorum (thesis §6.2).
    */
   lastQuorumContact(state: LeaderStateView): number {
     const scratch = this.#scratch;

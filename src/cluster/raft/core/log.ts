@@ -12,8 +12,8 @@ export function entryBytes(entry: Entry): number {
 export class EntryLog {
   #entries: Entry[];
   /**
-   * The entry just before the first retained one. Its term is unknown after restarting with entries
-   * that precede the snapshot.
+   * Index of the entry just before the first retained entry. Its term is unknown if the server
+   * restarted with a log that begins before the snapshot.
    */
   #baseIndex: number;
   #baseTerm: Term | undefined;
@@ -139,8 +139,8 @@ export class EntryLog {
   }
 
   /**
-   * Returns the compaction index that retains `tail.entries` entries, capped at `tail.bytes`. Never
-   * exceeds `limit`.
+   * Returns the index up to which the log can be compacted while retaining the last `tail.entries`
+   * entries, or fewer if they exceed `tail.bytes`. The result is at most `limit`.
    */
   getCompactionIndex(
     tail: { readonly entries: number; readonly bytes: number },

@@ -17,8 +17,8 @@ export class Outbox {
   #entries: readonly Entry[] = NO_ENTRIES;
   #sequence = 0;
   /**
-   * Unacknowledged writes, each with the stable index that it will reach. Truncation lowers that
-   * index.
+   * Pending disk writes, each with the last log index that it will persist. Truncating the log
+   * lowers that index.
    */
   readonly #pending: { readonly sequence: number; last: number }[] = [];
   #stable: number;

@@ -17,7 +17,7 @@ export interface OutgoingSnapshot {
   acked: number;
   /** Bytes handed to the transport. */
   sent: number;
-  /** Time at which the transfer last made progress, in ticks excluding stalls. */
+  /** Logical time, in ticks, at which the transfer last made progress. */
   progressAt: number;
 }
 
@@ -42,15 +42,19 @@ export class Progress {
   /** The highest commit index sent to the peer. */
   sentCommit = 0;
   /**
-   * Time of the peer's last response, in ticks excluding stalls. `ackedSent` and `readAck` hold the
-   * latest heartbeat time and read batch that the peer acknowledged.
+   * Logical time, in ticks, of the peer's last response. `ackedSent` is the send time of the latest
+   * heartbeat that the peer acknowledged, and `readAck` is the latest read batch that it
+   * acknowledged.
    */
   contactTick: number;
   ackedSent = -1;
   readAck = 0;
   /** Whether the peer has responded in this term. */
   responded = false;
-  /** `match` at the last heartbeat response. No progress since then suggests a lost append. */
+  /**
+   * The peer's match index at its last heartbeat response. If the index has not advanced by the
+   * next response, an append was probably lost.
+   */
   matchAtHeartbeat = -1;
   sending: OutgoingSnapshot | undefined;
   readonly #inflightLastIndexes: number[] = [];

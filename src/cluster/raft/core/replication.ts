@@ -130,7 +130,8 @@ export function handleAppendOk(
   message: AppendOk,
 ): void {
   const { match } = message;
-  if (match > state.log.lastIndex) return; // Not a response to anything sent in this term.
+  // Ignore an index beyond the leader's log, which cannot be from this term.
+  if (match > state.log.lastIndex) return;
   const { sending } = peer;
   if (sending !== undefined && match < sending.meta.index) return;
   peer.acked(match);
@@ -192,8 +193,8 @@ export function handleHeartbeatOk(
     retryStalledSnapshot(state, peer);
     return;
   }
-  // The peer acknowledged a heartbeat sent after the probe, so the probe was lost or is waiting for
-  // its disk.
+  // The peer acknowledged a heartbeat that was sent after the probe. The probe was either lost or
+  // is still being written to the peer's disk, so allow another one.
   if (peer.pausedAt !== undefined && message.sent > peer.pausedAt) peer.pausedAt = undefined;
   if (peer.match < state.log.lastIndex) {
     const stuck = peer.matchAtHeartbeat === peer.match && peer.next > peer.match + 1;

@@ -169,7 +169,8 @@ export function handleStall(state: CoreState, what: "disk" | "loop"): void {
   const successor = findBestSuccessor(state, lead);
   // If no other voter is responsive, CheckQuorum will make the leader step down.
   if (lead.transfer !== undefined || successor === undefined) return;
-  // A transfer would not help if the successor's disk is no further ahead than this server's.
+  // After a disk stall, transfer leadership only if the successor has persisted more of the log
+  // than this server.
   if (what === "disk" && successor.match <= state.out.stable) return;
   startTransfer(state, lead, successor.id);
 }

@@ -13,7 +13,8 @@ export function becomeFollower(state: CoreState, term: Term, leader: NodeId | un
     state.lastHeartbeatSent = -1;
     state.out.writeHardState(state.hardState);
   }
-  // A leader that steps down gives up the only possible lease, so it need not withhold its vote.
+  // Only the leader holds a lease, and stepping down ends it, so this server may grant votes
+  // immediately.
   if (state.role === "leader") state.ticksSinceLeaderContact = state.timing.withholdTicks;
   state.role = "follower";
   state.lead = undefined;
@@ -26,8 +27,8 @@ export function becomeFollower(state: CoreState, term: Term, leader: NodeId | un
 /** Records contact from a leader. If its term is stale, sends a rejection and returns false. */
 export function acceptLeader(state: CoreState, from: NodeId, term: Term): boolean {
   if (term < state.term) {
-    // Raft paper §5.1. This also lets a server rejoin after its term ran ahead during a partition
-    // (thesis §9.6).
+    // Reject a leader with a stale term (Raft paper §5.1). The rejection also lets this server
+    // rejoin if its term increased during a partition (thesis §9.6).
     state.out.sendPersisted(from, {
       kind: "append-reject",
       term: state.term,

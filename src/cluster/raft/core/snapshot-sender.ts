@@ -55,8 +55,8 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
 }
 
 /**
- * Restarts a stalled transfer from the last acknowledged offset, or requests the peer's offset if
- * all was sent.
+ * Resumes a stalled snapshot transfer from the last acknowledged offset. If the peer has
+ * acknowledged every byte, requests its current offset instead.
  */
 export function retryStalledSnapshot(state: CoreState, peer: Progress): void {
   const { sending } = peer;
@@ -70,9 +70,9 @@ export function retryStalledSnapshot(state: CoreState, peer: Progress): void {
 }
 
 /**
- * Returns whether to abandon a transfer for a newer snapshot, which happens only if the entries
- * after the old one were compacted. `compactionLimit` normally retains them so that transfers
- * finish on a busy cluster.
+ * Returns whether a transfer should restart with a newer snapshot. That is necessary only if the
+ * log entries that follow the snapshot being sent have been compacted. `compactionLimit` normally
+ * retains those entries, so that transfers can finish on a busy cluster.
  */
 function isSuperseded(state: CoreState, peer: Progress): boolean {
   const { sending } = peer;

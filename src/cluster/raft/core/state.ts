@@ -46,8 +46,8 @@ export class CoreState {
   snapshot: StoredSnapshot | undefined;
 
   /**
-   * Logical clock in ticks. It excludes stalls, because a late tick advances it only once. Used for
-   * elections and CheckQuorum.
+   * Logical clock in ticks, used for elections and CheckQuorum. It does not count time lost to
+   * event-loop stalls.
    */
   ticks = 0;
   /** Real elapsed ticks, including stalls. Used for the lease. */
@@ -109,9 +109,9 @@ export class CoreState {
   }
 
   /**
-   * Whether this server may start an election. A server removed by an uncommitted configuration may
-   * still need to win, because it may hold the only copy of that entry. Its own vote does not count
-   * then (thesis §4.2.2).
+   * Whether this server may start an election. A voter whose removal is not yet committed may still
+   * campaign, because it may hold the only copy of the removal entry. In that case, its own vote
+   * does not count (thesis §4.2.2).
    */
   get mayCampaign(): boolean {
     return (

@@ -8,7 +8,8 @@ export class Votes {
   readonly #granted = new Set<NodeId>();
   readonly #refused = new Set<NodeId>();
   /**
-   * Sequence number of the write that persists this server's own vote, which counts only afterward.
+   * Sequence number of the disk write that persists this server's vote for itself. The vote counts
+   * only after that write completes.
    */
   readonly ownSequence: number | undefined;
 

@@ -53,7 +53,10 @@ export class EncryptedFiles implements Files {
    * Serializes writes with re-encryption. Snapshots have their own queue because they take long.
    */
   readonly #queues = { snapshots: Promise.resolve(), others: Promise.resolve() };
-  /** Settles when the latest re-encrypted file is in place. Each swap replaces the promise. */
+  /**
+   * Settles when the most recently re-encrypted file has replaced its original. Each replacement
+   * creates a new promise.
+   */
   #lastSwap: Promise<unknown> = Promise.resolve();
 
   constructor({ files, folder, keys, format, logger }: EncryptedFilesOptions) {

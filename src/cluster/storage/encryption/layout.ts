@@ -18,7 +18,7 @@ const NEVER_ENCRYPTED: readonly RegExp[] = [
   /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
   // Names and addresses of members, appended line by line.
   /^serf\/[^/]+\.snapshot(?:\.|$)/,
-  // Process IDs and output of tasks, which outlive the agent and write there themselves.
+  // Process IDs and output of tasks. Tasks outlive the agent and write these files directly.
   /^tasks(?:\/|$)/,
 ];
 
@@ -63,7 +63,7 @@ export async function listEncryptableFiles(
   const path = join(dataDir, parent);
   const entries = await readdir(path, { withFileTypes: true }).catch(
     (error: NodeJS.ErrnoException) => {
-      // A foreign directory such as lost+found may be unreadable.
+      // Ignore unreadable directories that the agent does not own, such as lost+found.
       if (error.code === "ENOENT" || (parent !== "" && !isAgentFile(parent))) return [];
       throw new KvorumError("disk", `Cannot list "${path}": ${getErrorMessage(error)}`, {
         cause: error,
@@ -75,7 +75,8 @@ export async function listEncryptableFiles(
     const name = parent + entry.name;
     if (!isEncryptable(name)) continue;
     if (entry.isFile()) names.push(name);
-    // Operators link the agent's directories to other disks.
+    // Also descend into the agent's directories if they are symlinks, because operators may move
+    // them to other disks.
     else if (
       entry.isDirectory() ||
       (parent === "" && isAgentFile(`${name}/`)) ||

@@ -6,8 +6,8 @@ import { CorruptError } from "../errors.ts";
 import type { MasterKey } from "./master-key.ts";
 
 /**
- * What protects the data keys: the key file, the swarm's unlock key, or nothing (`anybody`) while
- * the data directory is being decrypted.
+ * How the data keys are protected: by the key file or by the swarm's unlock key. `anybody` means
+ * that they are unprotected, which is the case while the data directory is being decrypted.
  */
 export type KeyProtection = "key-file" | "unlock-key" | "anybody";
 
@@ -19,8 +19,8 @@ export interface StoredKeys {
   /** Whether all data uses the current key. If false, re-encryption is still pending. */
   readonly complete: boolean;
   /**
-   * The wrapped keys (nonce, ciphertext and tag) by number. They are unwrapped if `holder` is
-   * `anybody`.
+   * The wrapped data keys (nonce, ciphertext and tag), by key number. If `holder` is `anybody`, the
+   * keys are stored in plaintext.
    */
   readonly keys: ReadonlyMap<number, Buffer>;
 }

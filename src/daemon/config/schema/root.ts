@@ -15,7 +15,8 @@ function buildSections(): Section {
     for (const part of path) {
       const inner = section.get(part) ?? new Map<string, SettingKind | Section>();
       section.set(part, inner);
-      section = inner as Section; // A key is never also a section.
+      // The cast is safe, because no key is both a setting and a section.
+      section = inner as Section;
     }
     section.set(name, kind);
   }

@@ -19,9 +19,9 @@ export type PeerRule =
   | { readonly kind: "admin" }
   /** A restricted swarm always rejects the call, because the method checks no token. */
   | { readonly kind: "managers" }
-  /** The call must be about the worker itself. */
+  /** The request must refer to the calling worker's own agent ID. */
   | { readonly kind: "agent"; readonly agentId: string }
-  /** The call must be about the worker's own node, or about a task on it. */
+  /** The request must refer to the calling worker's own node, or to a task on that node. */
   | {
       readonly kind: "node";
       readonly nodeId: string;
@@ -117,7 +117,8 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Tasks": adminPeerRule,
   "Swarm.Nodes": adminPeerRule,
   "Swarm.TakeLogs": adminPeerRule,
-  // Nodes with a join token are admitted through a manager's join listener.
+  // A worker may request admission only for itself. Requests with a join token must come from a
+  // manager's join listener.
   "Swarm.Admit": ({ admission: { secret, managerAddress, agentId } }) =>
     secret === "" && managerAddress === "" ? { kind: "agent", agentId } : managers(),
   "Swarm.Report": ({ report }) => ownOrUnknownNode(report),

@@ -21,7 +21,7 @@ export async function upgradeToTls(
   const endpoints = { localAddress, localPort, remoteAddress, remotePort };
   let tcpError: unknown;
   tcp.once("error", (error) => {
-    tcpError = error; // More specific than the error that TLS reports.
+    tcpError = error; // The TCP error is more specific than the resulting TLS error.
   });
   const secureContext = await getClientSecureContext(identity);
   return new Promise((resolve, reject) => {

@@ -4,9 +4,9 @@ import { loadSystemCas } from "./system-cas.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /**
- * Appends OpenSSL security level 0 to a cipher list, because Go has no such additional
- * restrictions. This allows TLS 1.0 and 1.1, short keys and old signature algorithms unless they
- * are explicitly excluded (SSL_CTX_set_security_level(3)).
+ * Appends OpenSSL security level 0 to a cipher list, so that OpenSSL accepts the same peers as Go.
+ * This allows TLS 1.0 and 1.1, short keys and old signature algorithms unless they are explicitly
+ * excluded (SSL_CTX_set_security_level(3)).
  */
 export const withSecurityLevelZero = (ciphers: string): string =>
   `${ciphers === "" ? DEFAULT_CIPHERS : ciphers}:@SECLEVEL=0`;

@@ -16,8 +16,8 @@ import { deleteNetwork, describeNetworkUse } from "./remove.ts";
 const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
 
 /**
- * Handles `GET /networks` for swarm-scoped networks. As in Docker, none counts as built-in or in
- * use.
+ * Handles `GET /networks` for swarm-scoped networks. As in Docker, filters treat every swarm
+ * network as user-defined and unused.
  */
 export function listNetworks(call: Pick<SwarmRequestContext, "view" | "query">): EngineResponse {
   const filters = parseFilters(call, FILTERS);

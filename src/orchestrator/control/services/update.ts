@@ -89,8 +89,8 @@ function checkImmutableFields(row: ServiceRow, spec: ServiceSpec): void {
 }
 
 /**
- * Returns whether `version` includes the latest user change. Later writes by the planner do not
- * make it stale.
+ * Returns whether the service has had no user edits since `version`. Writes by the planner do not
+ * count as edits.
  */
 function isCurrentVersion(row: ServiceRow, version: number): boolean {
   return version > (row.changedOn ?? 0) && version >= row.createIndex && version <= row.modifyIndex;

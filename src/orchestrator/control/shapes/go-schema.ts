@@ -37,8 +37,8 @@ export interface DecodeContext {
 }
 
 /**
- * A struct field. Kind `always` is kept even when zero, `filled` is omitted when zero (Go's
- * `omitempty`), and `given` is omitted only when unset.
+ * A struct field. Its kind determines when it is encoded: `always` even if it is zero, `filled`
+ * only if it is non-zero (Go's `omitempty`), and `given` only if the input set it.
  */
 export interface StructField<T, Kind extends "always" | "filled" | "given"> {
   readonly kind: Kind;

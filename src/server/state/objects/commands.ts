@@ -55,8 +55,8 @@ export const OBJECT_COMMANDS = {
   ]),
   "config.write": { ...defineWriteCommand(22, ["configEntries"]), since: 3 },
   /**
-   * Task status reports from nodes. They have a compact command because they are most of the
-   * orchestrator's writes and change little of each row.
+   * Applies task status reports from nodes. These have their own compact command because they make
+   * up most of the orchestrator's writes and change only a few fields of each task.
    */
   "swarm.report": defineCommand({
     number: 19,

@@ -76,8 +76,8 @@ export class CatalogReader {
   }
 
   /**
-   * Returns a service's instances, ordered by node and ID. As in Consul, the index is the service's
-   * own even for Connect queries, so proxy changes do not advance it.
+   * Returns a service's instances, ordered by node and ID. As in Consul, Connect queries also
+   * report the index of the requested service, so changes to its proxies do not advance the index.
    */
   serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly ServiceWithNode[]> {
     const { tables } = this.#source;

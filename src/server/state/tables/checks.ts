@@ -59,7 +59,7 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   if (modified && service === undefined) bumpNodeServiceIndexes(tx, input.node, "checks");
   if (check.status === "critical") endSessionsOfCheck(tx, input.node, input.checkId);
   if (!modified) {
-    // Consul rewrites the row, which advances the reported index but wakes no watcher
+    // Consul rewrites an unchanged check, which advances the table's index but wakes no watchers.
     tx.bump("checks");
     return;
   }
@@ -101,7 +101,7 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   if (service !== undefined) bumpServiceIndex(tx, service, "checks");
   else if (check.serviceId === "") {
     bumpNodeServiceIndexes(tx, node, "checks");
-    tx.bump("services"); // as Consul does, though no service has changed
+    tx.bump("services"); // Consul advances this index even though no service changed.
   }
   tables.checks.remove(compoundKey(foldName(node), foldName(checkId)));
   recordChange(tx, check);

@@ -45,7 +45,8 @@ export class HealthReader {
     const checks = tables.checks.by.service.valuesUnder(compoundKeyPrefix(foldName(service)));
     watchTopics(this.#source, watch, TOPIC.checksOfService(foldName(service)));
     const index = getServiceChecksIndex(tables, service);
-    // Cap the index at the table's, so that a service without checks does not advance it.
+    // Cap the index at the checks table's index, so that registering a service without checks does
+    // not advance the result's index.
     if (Object.keys(nodeMeta).length === 0)
       return indexedWithTableIndex(
         Math.min(index, tables.indexOf("checks")),
@@ -104,8 +105,9 @@ export class HealthReader {
 }
 
 /**
- * Returns the index that Consul reports for a Connect query: the highest index among the services
- * that serve it, or that of a missing service if there are none.
+ * Returns the index that Consul reports for a Connect query, which is the highest index among the
+ * services of the matching instances. If there are no instances, returns the index used for
+ * nonexistent services.
  */
 function reportedConnectIndex(
   tables: Tables,

@@ -170,8 +170,8 @@ function deleteCas(tx: WriteTx, write: Extract<KvWrite, { readonly verb: "delete
 }
 
 /**
- * Deletes a prefix and leaves a single tombstone. Lists of longer prefixes find nothing and fall
- * back to the table's index.
+ * Deletes all keys under a prefix and leaves a single tombstone for the prefix. Listing a longer
+ * prefix finds no tombstone and reports the table's index instead.
  */
 function deleteTree(tx: WriteTx, prefix: ByteString): void {
   const { kv } = tx.tables;

@@ -94,8 +94,8 @@ function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | unde
 }
 
 /**
- * Returns Consul's error message if a live node holds the name. With `mayLackId`, a node without an
- * ID may be given one.
+ * Returns Consul's error message if another live node has the same name. If `mayLackId` is set, an
+ * existing node without an ID is not a conflict.
  */
 function findNameConflict(
   tables: Tables,

@@ -95,9 +95,9 @@ export function applyRegister(
 }
 
 /**
- * Applies an agent's registration, skipping and returning the services and checks that were removed
- * after the agent's cutoffs. A check of a removed service is skipped too, and its service is
- * returned.
+ * Applies an anti-entropy registration from an agent. Skips services and checks that were
+ * deregistered after the agent's cutoff timestamps, and returns their IDs. Checks of a deregistered
+ * service are also skipped, and the service's ID is returned for them.
  */
 export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): RemovedCatalogIds {
   const { node, service, checks } = registration;

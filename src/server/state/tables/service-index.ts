@@ -97,8 +97,8 @@ export function getAllInstancesIndex(tables: Tables): number {
 }
 
 /**
- * Returns the index of a service's checks, which is the service's own. Unlike in Consul, other
- * checks do not advance it.
+ * Returns the blocking query index for a service's checks, which equals the service's index. Unlike
+ * in Consul, unrelated checks do not advance it.
  */
 export function getServiceChecksIndex(tables: Tables, service: string): number {
   return getServiceIndex(
@@ -110,8 +110,8 @@ export function getServiceChecksIndex(tables: Tables, service: string): number {
 }
 
 /**
- * Returns the index of a service's Connect instances, whatever names they are registered under. If
- * there never were any, returns the index of a missing service.
+ * Returns the blocking query index for a service's Connect instances, including proxies registered
+ * under other names. If the service never had any, returns the index used for nonexistent services.
  */
 export function getConnectServiceIndex(
   tables: Tables,

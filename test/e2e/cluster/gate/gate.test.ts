@@ -133,7 +133,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     assert.deepEqual(unguarded, []);
   });
 
-  it("rejects an invented node ID and an attempt to retire another node's task", async () => {
+  it("rejects requests with an unknown node ID and requests to retire another node's task", async () => {
     for (const method of [
       "Swarm.Traffic",
       "Swarm.Retire",
@@ -251,7 +251,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     await until("no name resolves from the cache", async () => (await answered()).length === 0);
   });
 
-  it("does not fetch the unlock key with the agent's token for a reader without one", async () => {
+  it("does not fall back to the agent's token when an anonymous client requests the unlock key", async () => {
     await grantToAnonymous("look", 'operator = "read"');
     assert.match(await send("GET", "/v1/engine/services", { token: "" }), /^200/);
     assert.match(await send("GET", "/v1/engine/swarm/unlockkey", { token: "" }), /^403/);

@@ -256,7 +256,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     );
   });
 
-  it("does not lend the agent's privileges to a health check", async () => {
+  it("does not grant the agent's privileges to requests sent by a health check", async () => {
     const check = {
       Name: "probe",
       HTTP: `http://${manager.address}:8500/v1/engine/swarm`,
@@ -272,7 +272,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     await send(http(manager), "PUT", "/v1/agent/check/deregister/probe");
   });
 
-  it("denies a worker's certificate exactly the administrative methods and other nodes' calls", async () => {
+  it("denies a worker access only to administrative RPCs and to RPCs on behalf of other nodes", async () => {
     const rpc = await rpcAsWorker();
     for (const method of Object.keys(RPC_METHODS) as MethodName[]) {
       const kind = classifyMethod(method);
@@ -289,7 +289,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     assert.match((await worker.try(["swarm", "join-token", "manager"])).err, /not a swarm manager/);
   });
 
-  it("warns while it is unrestricted, until one command restricts it", async () => {
+  it("warns about unrestricted access until swarm update --restrict-access is run", async () => {
     await manager.run(["swarm", "update", "--restrict-access=false"]);
     assert.match(await send(http(worker), "GET", "/v1/snapshot"), /^200/);
     await manager.stop();

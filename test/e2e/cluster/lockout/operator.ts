@@ -32,7 +32,9 @@ export class Operator {
   backup: Backup | undefined;
   readonly #directory: string;
   #values = new Map<string, string>();
-  /** Managers that may not have applied the latest change of the unlock key, and their old key. */
+  /**
+   * The previous unlock key of each manager that may not have applied the latest key change yet.
+   */
   readonly #previousKeys = new Map<Machine, string>();
   readonly #secrets = [VALUE_MARKER, "PRIVATE KEY"];
   #writes = 0;
@@ -196,7 +198,7 @@ export class Operator {
     const isAutolocked = this.unlockKey !== "" && this.roles.get(member) === "manager";
     await using scope = new Scope();
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-    // Only the newest data key may be needed.
+    // The data directory must open with the newest data key alone.
     const keyFile = usesKeyFile(member) ? `${this.#getKeyFilePath(member)}.newest` : "";
     if (keyFile !== "")
       writeFileSync(

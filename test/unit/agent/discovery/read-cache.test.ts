@@ -228,7 +228,7 @@ describe("ReadCache limits", () => {
     assert.equal((await services({ filter: "c" })).hit, true);
   });
 
-  it("serves a new request while every other entry has a waiter", async () => {
+  it("serves a new request when the cache is full and every entry has a pending read", async () => {
     const { backend, services } = createFixture();
     const reads = Array.from({ length: CACHE_ENTRIES_MAX + 1 }, (_, index) =>
       services({ filter: String(index) }),
@@ -237,7 +237,7 @@ describe("ReadCache limits", () => {
     await Promise.all([...reads, ...reads.map(() => backend.answer(tagsAt(5)))]);
   });
 
-  it("serves the cached response when the servers cannot authorize the token again", async () => {
+  it("serves the cached response when the servers are unavailable to revalidate the token", async () => {
     const { backend, clock, services } = createFixture({
       defaultToken: () => "t",
       tokenTtlMs: 30_000,

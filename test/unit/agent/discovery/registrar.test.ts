@@ -120,7 +120,7 @@ describe("agent registrations", () => {
     assert.equal(status(), "warning");
   });
 
-  it("updates the catalog but keeps the old service name and tags on an existing local check", async () => {
+  it("updates the catalog when a service is renamed, but leaves the name and tags on its local check unchanged", async () => {
     const { agent, clock, catalog } = await startAgent();
     await agent.registerService(
       service("web", { id: "w", tags: ["a"], checks: [TTL] }),
@@ -295,7 +295,7 @@ describe("configured definitions", () => {
     assert.deepEqual(await readdir(join(dataDir, "services")), []);
   });
 
-  it("skips invalid definitions that are not fatal", async () => {
+  it("skips an invalid definition and continues when the error is not fatal", async () => {
     const { agent } = await startAgent({
       definitions: {
         services: [{ port: 80 }, { name: "ok" }, { name: "nowhere", address: "0.0.0.0" }],

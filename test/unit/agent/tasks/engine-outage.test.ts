@@ -69,7 +69,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     return join(directory, name);
   }
   for (const [title, breakEngine, expected] of failures) {
-    it(`reports the reason, runs processes and stops if the engine ${title}`, async () => {
+    it(`reports the error, still runs process tasks and shuts down cleanly if the engine ${title}`, async () => {
       await using engine = await MockEngine.start(directory);
       await using node = new TestNode(servers, {
         engine: breakEngine(engine),
@@ -118,7 +118,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     );
   });
 
-  it("withdraws the containers of a hung engine, and restores only those that survived", async () => {
+  it("deregisters containers while the engine hangs and re-registers only those that are still running", async () => {
     await using engine = await MockEngine.start(directory);
     await using node = new TestNode(servers, { engine: engine.url, directory, clock });
     const [survivor, victim] = [await runContainer(), await runContainer()];
@@ -142,7 +142,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     );
   });
 
-  it("confirms the stop of a task only if the task never started", async () => {
+  it("reports a task as stopped during the outage only if the task never started", async () => {
     await using engine = await MockEngine.start(directory);
     await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const started = await runContainer();

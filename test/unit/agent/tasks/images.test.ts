@@ -46,7 +46,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
     [DIGEST, true, 0],
   ];
   for (const [image, isLocal, pulls] of cases) {
-    it(`pulls ${isLocal ? "the local" : "the missing"} image ${image.slice(0, 32)} ${pulls} times for two tasks`, async () => {
+    it(`pulls ${image.slice(0, 32)} ${pulls} times for two tasks when the image is ${isLocal ? "present" : "missing"} locally`, async () => {
       engine.hasImage = isLocal;
       for (let count = 0; count < 2; count++) await servers.reached(assign(image), "running");
       assert.equal(engine.pulls, pulls);
@@ -69,7 +69,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
     );
   });
 
-  it("waits only once for a registry that does not respond", async () => {
+  it("does not wait for an unresponsive registry again after the first timeout", async () => {
     engine.onPull = () => undefined;
     const first = assign("app");
     await clock.skipUntil("the first task runs", () => getStatus(first)?.state === "running");

@@ -5,7 +5,9 @@ import { parseJson } from "../../../../src/lib/util/json-parse.ts";
 
 interface Container {
   readonly labels: JsonObject;
-  /** The labels come from its image, as after `docker commit`. */
+  /**
+   * Whether the container inherited its labels from its image, as happens after `docker commit`.
+   */
   readonly inheritsLabels?: boolean;
   state: "created" | "running" | "exited";
   exitCode: number;

@@ -95,13 +95,15 @@ describe("process log files", () => {
 
       await writeAt(1, 3 * MB + 5);
       const offset = all.lastIndexOf(LINE_END, written - 1) + 1;
-      await writeAt(2, 2 * MB); // Rotates, and the file soon exceeds its previously seen size.
+      // This write triggers a rotation. The new file then grows beyond the previously observed
+      // size.
+      await writeAt(2, 2 * MB);
       await writeAt(3, 3 * MB + 500_000);
       const next = await file.read(offset);
       assertMatchesOutput(next);
       assert.deepEqual([next.from, next.from + next.bytes.length], [offset, written]);
 
-      await writeAt(4, MB); // Rotates again.
+      await writeAt(4, MB); // This write triggers a second rotation.
       await writeAt(5, 10);
       const retained = await file.read();
       assertMatchesOutput(retained);

@@ -21,7 +21,7 @@ const SUCCESSIONS: Readonly<
   },
 };
 
-describe("the runner", () => {
+describe("the task runner", () => {
   const directory = createTempDirectory("slots");
   after(() => removeDirectory(directory));
 

@@ -180,7 +180,7 @@ describe("an event watch", () => {
     assert.deepEqual(getEventIds(second), ["c"]);
   });
 
-  it("does not redeliver events after a failure or restart, and delivers all if the last one is gone", () => {
+  it("does not redeliver events after a failure or restart, unless the last delivered event is no longer listed", () => {
     const seen = { digest: "", event: "b" };
     const core = createCore({ type: "event" }, { seen });
 

@@ -72,7 +72,7 @@ describe("request bodies", () => {
     backend.restoreSnapshot = async ({ body }) => {
       const chunks = body[Symbol.asyncIterator]();
       await chunks.next();
-      // A stream that wraps the iterator does this.
+      // Throw into the iterator, as a stream that wraps it would on failure.
       await chunks.throw?.(new KvorumError("internal", "not a snapshot"));
     };
     const lines: string[] = [];

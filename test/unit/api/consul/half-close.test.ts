@@ -49,7 +49,7 @@ describe("a client that half-closes its connection", { timeout: 120_000 }, () =>
     for (const [name, packets] of Object.entries(packetsByName)) {
       it(`receives every response to ${name} over ${protocol}`, async () => {
         let hasClosed = false;
-        // Writes complete only after the server has had the chance to see the end of the input.
+        // Delay each write until the server has had time to see the client's half-close.
         const backend = new ScriptedBackend({
           "KV.Apply": () =>
             until("the client has closed", () => hasClosed, 60_000, 5).then(() =>

@@ -42,7 +42,7 @@ describe("the fast path and Koa", () => {
 
   for (const route of ROUTES.filter((one) => !one.path.endsWith("/monitor"))) {
     for (const headers of ["", "Accept-Encoding: gzip\r\n"]) {
-      it(`send the same bytes for ${route.method} ${route.path}${headers === "" ? "" : ", compressed"} (R7)`, async () => {
+      it(`send identical ${headers === "" ? "responses" : "compressed responses"} for ${route.method} ${route.path}`, async () => {
         const request = requestFor(route, headers);
         const [{ text }, fromKoa] = await Promise.all([
           sendRaw(port, request),

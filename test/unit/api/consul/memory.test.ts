@@ -100,7 +100,7 @@ async function startBusy(): Promise<{ port: number; reads: () => number }> {
 for (const encoding of ENCODINGS) {
   describe(`streams with ${encoding} encoding`, { timeout: 120_000 }, () => {
     for (const path of ["/v1/watch?on=kv/big", "/v1/agent/journal?follow&key=big&values"]) {
-      it(`${path} ends with an explanation when the client stalls`, async () => {
+      it(`${path} closes the stream with an error message when the client stops reading`, async () => {
         const { port, reads } = await startBusy();
         const response = await open(port, path, encoding);
         await untilSteady(reads);
@@ -137,7 +137,7 @@ for (const encoding of ENCODINGS) {
       await until("the listener is removed", () => log.listening === 0);
     });
 
-    it("/v1/watch keeps a client whose events are larger than the backlog limit", async () => {
+    it("/v1/watch does not disconnect a client when a single event exceeds the backlog limit", async () => {
       const value = randomValue(2 * MIB);
       const { port } = await start({
         "KV.Get": ({ key, options: { minIndex } }) =>
@@ -206,7 +206,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     }
   });
 
-  it("pipelined requests behind a blocking query wait in the socket, and are all served", async () => {
+  it("pipelined requests stay unread behind a blocking query and are all served once it returns", async () => {
     const blocked = createGate();
     const { port, backend } = await start({
       "KV.Get": () => blocked.promise.then(() => ({ value: ENTRY, meta: META })),

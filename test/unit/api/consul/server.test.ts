@@ -212,7 +212,7 @@ describe("reads", () => {
     assert.equal(gone, 1);
   });
 
-  it("report index 1 and no leader on failure, except for KV", async () => {
+  it("set X-Consul-Index to 1 and X-Consul-KnownLeader to false on failure, except for KV reads", async () => {
     const fail = () => {
       throw new NoLeaderError();
     };

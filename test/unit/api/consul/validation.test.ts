@@ -55,7 +55,7 @@ describe("request validation (matches Consul 1.8.7)", () => {
     assert.equal((await send("GET", "event/list?stale&consistent&max_stale=x"))[0], 200);
   });
 
-  it("catalog/datacenters appends the list to its error message", async () => {
+  it("catalog/datacenters appends the datacenter list to the error message for invalid options", async () => {
     const send = await start();
     const message = "Cannot specify ?stale with ?consistent, conflicting semantics.";
 

@@ -118,7 +118,7 @@ async function follow(
 }
 
 describe("watch streams", () => {
-  it("run a duplicate read once and send an event for each occurrence", async () => {
+  it("query the backend once for a path that is watched twice, and send an event for each watch", async () => {
     const keys = new Keys();
     const { port } = await start(keys.script);
     const events = await follow(port, "/v1/watch?on=kv/a&on=kv/b&on=kv/a", { count: 3 });
@@ -245,7 +245,7 @@ describe("failures on a watch stream", () => {
     "unknown-server",
   ];
   for (const code of Object.keys(HTTP_STATUS_BY_ERROR_CODE) as ErrorCode[]) {
-    it(`reports ${code} with the status and text of the plain read`, async () => {
+    it(`reports ${code} with the same status and message as a regular read`, async () => {
       const fail = (): never => {
         throw new KvorumError(code, "the reason");
       };
@@ -263,7 +263,7 @@ describe("failures on a watch stream", () => {
     });
   }
 
-  it("reports that a read works again after a temporary failure", async () => {
+  it("sends a resumed event when a read recovers from a transient failure", async () => {
     const keys = new Keys();
     let calls = 0;
     const { port } = await start({

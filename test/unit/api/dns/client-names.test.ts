@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { TestDns } from "./support.ts";
 
 describe("client-specific names", () => {
-  it("take precedence and return all addresses of the queried type; unknown names still get REFUSED", async () => {
+  it("take precedence over the catalog and return all addresses of the queried type", async () => {
     const many = Array.from({ length: 20 }, (_, at) => `10.0.0.${at + 1}`);
     const names: Readonly<Record<string, readonly string[]>> = {
       web: ["10.0.0.3", "fd00::3"],

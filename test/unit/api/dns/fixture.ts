@@ -35,7 +35,7 @@ export const REGISTRATIONS: readonly object[] = [
       wan_ipv6: "2001:db8:8::1",
     },
   },
-  // a plain service with tags, on three nodes
+  // a service with tags, registered on three nodes
   ...[1, 2, 3].map((n) => ({
     Node: `n${n}`,
     Address: `10.0.1.${n}`,
@@ -46,7 +46,7 @@ export const REGISTRATIONS: readonly object[] = [
       Tags: n === 1 ? ["v1", "Master", "a.b"] : ["v1"],
     },
   })),
-  // with addresses of their own
+  // service instances whose address differs from their node's
   {
     Node: "n1",
     Address: "10.0.1.1",
@@ -142,7 +142,7 @@ export const REGISTRATIONS: readonly object[] = [
     NodeMeta: { long: "y".repeat(200), longer: "y".repeat(240) },
     Service: { ID: `fat${n}`, Service: "fat", Port: n, Address: `10.9.9.${n}` },
   })),
-  // by health
+  // service instances in different health states
   {
     Node: "h1",
     Address: "10.0.2.1",
@@ -179,7 +179,7 @@ export const REGISTRATIONS: readonly object[] = [
     Service: { ID: "warned", Service: "warned", Port: 4, Weights: { Passing: 6, Warning: 0 } },
     Check: { CheckID: "c6", Name: "c", Status: "warning", ServiceID: "warned" },
   },
-  // mesh
+  // service mesh instances
   {
     Node: "n1",
     Address: "10.0.1.1",
@@ -196,7 +196,7 @@ export const REGISTRATIONS: readonly object[] = [
     Address: "10.0.1.2",
     Service: { ID: "native", Service: "native", Port: 21001, Connect: { Native: true } },
   },
-  // many, for truncation
+  // services with enough instances to truncate the response
   ...Array.from({ length: 40 }, (_, n) => ({
     Node: `m${n}`,
     Address: `10.1.0.${n}`,

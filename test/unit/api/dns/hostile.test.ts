@@ -118,7 +118,7 @@ describe("DNS under hostile input", () => {
     greedy.destroy();
   });
 
-  it("truncates to a random sample at 64 KiB over TCP with the TC bit, and at the client's buffer size over UDP", async () => {
+  it("truncates a large response to a random subset that fits 64 KiB over TCP or the client's UDP buffer", async () => {
     await using dns = await TestDns.start({ many: buildInstances("many", 5_000) });
     const first = new Set<string>();
     for (let round = 0; round < 3; round++) {

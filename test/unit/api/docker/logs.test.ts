@@ -75,7 +75,7 @@ describe("service logs", () => {
     });
   }
 
-  it("are rejected without a stream, with an invalid tail, or for an unknown service", async () => {
+  it("are rejected if neither stdout nor stderr is requested, tail is invalid or the service is unknown", async () => {
     await using api = await withLogs(false);
     const getErrorMessage = async (target: string): Promise<unknown> =>
       ((await api.send("GET", target)).json as { message: string }).message;

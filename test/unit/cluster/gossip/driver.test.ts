@@ -159,7 +159,7 @@ describe("a pool of Kvorum members", () => {
     assert.equal(gossip.stats()["members"], "1");
   });
 
-  it("reports name conflicts, stops the loser, and frees the name once its holder fails", async () => {
+  it("reports a name conflict, stops the member that loses it, and frees the name when its owner fails", async () => {
     const loop = await freeLoopback();
     await using one = await startTestMember({ name: "one", bind: `${loop}.1:8301` });
     await using two = await startTestMember({ name: "two", bind: `${loop}.2:8301` });

@@ -268,7 +268,7 @@ describe("a gossip member under hostile input", () => {
     assert.equal(plain.gossip.localMember().status, "alive");
   });
 
-  it("limits streams with garbage, bombs, false lengths, idle peers and excess connections", async () => {
+  it("withstands malformed streams, decompression bombs, idle peers and excess connections", async () => {
     const loop = await freeLoopback();
     await using us = await startTestMember({
       name: "us",

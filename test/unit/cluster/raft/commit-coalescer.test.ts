@@ -40,7 +40,7 @@ describe("CommitNoticeCoalescer", () => {
     assert.equal(news.shouldSendNow(B, commit(2)), true);
   });
 
-  it("drops a notice covered by the next append in a burst, and otherwise sends it after a delay", () => {
+  it("delays a commit notice during a burst and drops it if the next append carries the commit index", () => {
     const { clock, news, sent } = setUp();
     clock.advanceTo(100);
     news.shouldSendNow(B, append(1));

@@ -197,7 +197,7 @@ describe("encryption of the data directory", () => {
   });
 
   for (const from of ["plain text", "another key"]) {
-    it(`finishes a change from ${from} despite damaged snapshots and stray copies`, async () => {
+    it(`completes re-encryption from ${from} despite corrupt snapshots and stray file copies`, async () => {
       await using server = await TestDataDir.create();
       const first = from === "plain text" ? "" : await server.key("first");
       await server.use(first, async ({ log, snapshots, files }) => {

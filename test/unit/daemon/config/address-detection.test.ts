@@ -38,7 +38,7 @@ describe("detection of the advertise address", () => {
     assert.equal(await detect([device("docker0", "172.17.0.1")]), "172.17.0.1");
   });
 
-  it("does not ignore a bridge that the administrator has named", async () => {
+  it("does not ignore a bridge with a custom name such as br-lan", async () => {
     await assert.rejects(
       detect([...ONE_INTERFACE, device("br-lan", "192.168.1.1")]),
       /Multiple private IPv4 addresses/,

@@ -272,7 +272,7 @@ describe("unsupported settings", () => {
     ]);
   });
 
-  it("does not warn about a setting that requests the existing behavior", async () => {
+  it("does not warn about an unsupported setting whose value matches the actual behavior", async () => {
     assert.deepEqual(
       (
         await loadServerConfig({

@@ -54,7 +54,7 @@ describe("tls.<interface>", () => {
     assert.deepEqual({ ...tls, https: unset.https }, unset);
   });
 
-  it("inherits tls.defaults and the top-level keys alike", async () => {
+  it("inherits the same values from tls.defaults as from the top-level keys", async () => {
     const { tls } = await loadServerConfig({ tls: { defaults: DEFAULTS } });
     const expected: InterfaceTls = {
       caFile: "default-ca",
@@ -70,7 +70,7 @@ describe("tls.<interface>", () => {
     assert.deepEqual((await loadServerConfig(DEFAULTS)).tls, tls);
   });
 
-  it("overrides the top-level verify_incoming, which verify_incoming_https cannot", async () => {
+  it("can disable the top-level verify_incoming, unlike verify_incoming_https", async () => {
     assert.equal(
       (await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https
         .verifyIncoming,

@@ -110,7 +110,7 @@ describe("loadConfig", () => {
     );
   });
 
-  it("is required to create a configuration for startAgent", async () => {
+  it("must be used to create the configuration passed to startAgent", async () => {
     const handBuilt = { nodeName: "", datacenter: "", server: true, dataDir: "", warnings: [] };
     await assert.rejects(startAgent({ config: handBuilt }), /must come from loadConfig/);
   });

@@ -74,7 +74,7 @@ function summary({ tasks, secrets }: Assignments): readonly string[] {
 
 describe("assignment deltas", () => {
   for (const takesDeltas of [true, false]) {
-    it(`matches the store after random changes, from a server ${takesDeltas ? "with" : "without"} deltas`, async () => {
+    it(`stay consistent with the store after random changes when the server ${takesDeltas ? "supports" : "does not support"} deltas`, async () => {
       const { fixture, sent, read } = createFixture({ takesDeltas });
       const next = createSeededRandom(7);
       for (let step = 0; step < 1_500; step++) {
@@ -104,7 +104,7 @@ describe("assignment deltas", () => {
     });
   }
 
-  it("omits the node's own reports and secrets that it already has", async () => {
+  it("omit the node's own status updates and the secrets that it already has", async () => {
     const { fixture, sent, read } = createFixture();
     const { index } = fixture.write([task("a", { nodeId: "n1", spec: using("s0") })]);
     await read();
@@ -117,7 +117,7 @@ describe("assignment deltas", () => {
     );
   });
 
-  it("sends the full list when the node has fallen behind the server's history", async () => {
+  it("are replaced by the full list when the node has fallen behind the server's history", async () => {
     const { fixture, read } = createFixture();
     fixture.write([task("a", { nodeId: "n1" })]);
     await read();
@@ -126,7 +126,7 @@ describe("assignment deltas", () => {
     assert.deepEqual([tasks.length, delta], [MAX_ASSIGNMENT_HISTORY + 1, undefined]);
   });
 
-  it("pauses between queries only while thousands of tasks are changing", async () => {
+  it("are throttled only while thousands of tasks are changing", async () => {
     const { fixture, sent, clock, read } = createFixture();
     fixture.write([task("a", { nodeId: "n1" })]);
     await read();

@@ -79,7 +79,7 @@ async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}
 
 describe("caches with ACLs", { timeout: 120_000 }, () => {
   for (const dnsUsesCache of [false, true]) {
-    it(`follow the default token immediately, with dns_config.use_cache = ${dnsUsesCache}`, async () => {
+    it(`apply a change of the default token immediately when dns_config.use_cache is ${dnsUsesCache}`, async () => {
       await using server = await startServer({ dnsUsesCache });
       const resolver = new Resolver();
       resolver.setServers([...server.node.dnsAddresses]);
@@ -138,7 +138,7 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
 });
 
 describe("large results on a server", { timeout: 120_000 }, () => {
-  it("a journal follower receives every event of a burst, also when it resumes", async () => {
+  it("a journal stream delivers every event of a burst, including after the client resumes", async () => {
     await using server = await startServer();
     const collectIds = async (response: Response, count: number): Promise<readonly string[]> => {
       let text = "";

@@ -28,7 +28,7 @@ describe("control groups", () => {
     removeDirectory(root);
   });
 
-  it("stay inside a delegated cgroup, and limit swap like memory", async () => {
+  it("are created under the delegated cgroup and apply the memory limit to swap too", async () => {
     const root = createTempDirectory("groups");
     const task = join(root, "tasks.service", "task1");
     mkdirSync(task, { recursive: true });

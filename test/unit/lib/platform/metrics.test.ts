@@ -12,7 +12,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 const START = Date.UTC(2026, 10, 20, 10, 48, 33);
 
 describe("metrics", () => {
-  it("include every registered series in both outputs from the start, without NaN", async () => {
+  it("include every registered series in JSON and Prometheus output before its first sample, without NaN", async () => {
     const { metrics } = createMetricsAt(START);
     metrics.counter("raft.apply", "Entries applied");
     metrics.gauge("session_ttl.active", "Sessions with a time to live");

@@ -5,8 +5,8 @@ import { describe, it } from "node:test";
 import { RealPrivateFiles } from "../../../../src/lib/platform/private-files.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
-describe("a directory in memory", () => {
-  it("accepts its first file while other callers look it up", async (t) => {
+describe("a tmpfs directory", () => {
+  it("allows writing the first file during concurrent lookups of the directory", async (t) => {
     const files = new RealPrivateFiles();
     const name = `kvorum-test-${randomUUID()}`;
     const directory = await files.createMemoryDirectory(name);

@@ -15,7 +15,7 @@ describe("Slots", () => {
     assert.equal(await run(async () => 1), 1);
   });
 
-  it("releases the slot of a hung job and runs its owner's next job without a slot", async () => {
+  it("releases the slot of a hung job and lets the same owner's next job bypass the limit", async () => {
     const clock = new ManualClock();
     const slots = new ConcurrencyLimiter({ count: 1, maxWaitMs: 100, clock });
     const [slow, quick] = [slots.owner(), slots.owner()];

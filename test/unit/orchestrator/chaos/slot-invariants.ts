@@ -6,7 +6,10 @@ import type { FakeNode } from "../support/fake-node.ts";
 export class SlotInvariants {
   /** For each slot with a volume, the node that has its data. */
   readonly #dataNodes = new Map<string, string>();
-  /** Tasks whose node was down at some time. Failover may overlap them unless they have data. */
+  /**
+   * Tasks whose node has been down at some point. Their replacements may run concurrently with
+   * them, unless they have a volume.
+   */
   readonly #failedOver = new Set<string>();
 
   /** Returns the first violated invariant, or `undefined`. */

@@ -3,7 +3,10 @@ import { describe, it } from "node:test";
 import type { ContainerOptions, ContainerSpec } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
-/** For every field of a container: a value, and the option that the rejection names, if any. */
+/**
+ * Maps each container spec field to a sample value and, if the field is unsupported, the option
+ * name expected in the error.
+ */
 const FIELDS: {
   readonly [Field in Exclude<
     keyof ContainerSpec,

@@ -54,7 +54,7 @@ async function getReplicaCounts(swarm: ApiSwarm): Promise<string> {
   return `${status?.["RunningTasks"]}/${status?.["DesiredTasks"]}`;
 }
 
-describe("replica counts and the why summary", () => {
+describe("service status (replica counts and GET /swarm/why)", () => {
   for (const [mode, Mode, replicas, summary] of MODES) {
     for (const [loss, lose] of Object.entries(LOSSES)) {
       it(`excludes the task of a ${mode} service on a node that ${loss}`, async () => {

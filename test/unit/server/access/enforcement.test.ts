@@ -172,7 +172,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     });
 
     for (const [index, [what, buildSpec]] of Object.entries(specs).entries())
-      it(`denies creating, updating to and rolling back to ${what}, however the service is named`, async () => {
+      it(`denies create, update and rollback for ${what}, regardless of how the service is referenced`, async () => {
         const name = `web${index}`;
         const update = async (target: string, spec: object, query = ""): Promise<number> => {
           const { Version } = await inspect(`services/${name}`);

@@ -155,7 +155,7 @@ describe("JWT settings", () => {
     [{ JWKSCACert: "x" }, /not a certificate/],
   ];
   for (const [config, message] of cases) {
-    it(`fails with ${message} for invalid ${Object.keys(config)}, also at login`, async () => {
+    it(`rejects invalid ${Object.keys(config)} with ${message} during both validation and login`, async () => {
       await assert.rejects(check({ ...STATIC, ...config }), message);
       await assert.rejects(login({ ...STATIC, ...config }, sign()), message);
     });
@@ -211,7 +211,7 @@ describe("keys from a key server", () => {
     assert.equal(server.fetches, 4);
   });
 
-  it("reports a truncated response, except in an offline check", async (t) => {
+  it("reports a truncated JWKS response unless validation is offline", async (t) => {
     const JWKSURL = await serve(t, (_request, response) =>
       response.writeHead(200, { "content-length": 99 }).write('{"keys":', () => response.destroy()),
     );

@@ -113,7 +113,7 @@ describe("Journal", () => {
 });
 
 describe("Journal limits", () => {
-  it("reports a gap to a follower that began while the journal was empty", () => {
+  it("reports a gap to a reader that started on an empty journal and then fell behind", () => {
     const journal = createJournal(
       ...Array.from({ length: 4_001 }, (_, index) => keyWriteEvent("k", index)),
     );

@@ -21,7 +21,7 @@ describe("catalog registration", () => {
     assert.equal(bench.store.stateHash(), hash);
   });
 
-  it("advances only the reported checks index for an unchanged check, like Consul 1.8.7", () => {
+  it("advances only the index reported to clients when an unchanged check is re-registered, like Consul 1.8.7", () => {
     const bench = new StoreHarness();
     bench.node("n1");
     bench.service("web");
@@ -92,7 +92,7 @@ describe("catalog registration", () => {
     { say: "the name of a node without serfHealth", health: undefined, id: A, refused: false },
     { say: "the name of a live node without an ID", health: "passing", id: "", refused: false },
   ]) {
-    it(`${refused ? "rejects" : "allows"} giving ${say} to another ID`, () => {
+    it(`${refused ? "rejects" : "allows"} registering a different node ID under ${say}`, () => {
       const bench = new StoreHarness();
       bench.node("n1", { id });
       if (health !== undefined) bench.check("serfHealth", { status: health });
@@ -168,10 +168,10 @@ describe("catalog registration", () => {
 describe("service indexes (compared with Consul 1.8.7)", () => {
   function createThreeNodes(): StoreHarness {
     const bench = new StoreHarness();
-    for (const name of ["n1", "n2", "n3"]) bench.node(name); // 1 to 3
-    bench.service("w1", { service: "web" }); // 4
-    bench.service("w1", { service: "web", node: "n2" }); // 5
-    bench.service("d1", { service: "db", node: "n3" }); // 6
+    for (const name of ["n1", "n2", "n3"]) bench.node(name); // indexes 1 to 3
+    bench.service("w1", { service: "web" }); // index 4
+    bench.service("w1", { service: "web", node: "n2" }); // index 5
+    bench.service("d1", { service: "db", node: "n3" }); // index 6
     return bench;
   }
   const index = (bench: StoreHarness, name: string): number => {
@@ -183,46 +183,46 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     return checked;
   };
 
-  it("uses the service's own index, or the catalog's for an unknown service before any removal", () => {
+  it("uses the service's own index, and the catalog index for an unknown service if none was ever removed", () => {
     const bench = createThreeNodes();
     bench.node("n4");
     assert.deepEqual([index(bench, "web"), index(bench, "db"), index(bench, "none")], [5, 6, 7]);
   });
 
-  it("advances when an instance is removed, and follows the last service removal once none is left", () => {
+  it("advances when an instance is removed, and uses the latest service removal index once no instance remains", () => {
     const bench = createThreeNodes();
     const deregister = (nodeName: string, serviceId: string) =>
       assertDone(bench.run("catalog.deregister", { node: nodeName, serviceId, checkId: "" }));
-    deregister("n1", "w1"); // 7
+    deregister("n1", "w1"); // index 7
     assert.deepEqual([index(bench, "web"), index(bench, "db")], [7, 6]);
-    deregister("n2", "w1"); // 8
+    deregister("n2", "w1"); // index 8
     assert.deepEqual([index(bench, "web"), index(bench, "db"), index(bench, "none")], [8, 6, 8]);
-    deregister("n3", "d1"); // 9
+    deregister("n3", "d1"); // index 9
     assert.deepEqual([index(bench, "web"), index(bench, "db")], [9, 9]);
-    bench.service("w1", { service: "web" }); // 10
+    bench.service("w1", { service: "web" }); // index 10
     assert.deepEqual([index(bench, "web"), index(bench, "none")], [10, 9]);
   });
 
-  it("advances for all of a node's services on a node check, and for one service on its own check", () => {
+  it("advances for all services on a node when a node check changes, but only for one when a service check changes", () => {
     const bench = createThreeNodes();
-    bench.service("x", { node: "n2" }); // 7
-    bench.check("node-check", { node: "n2" }); // 8
+    bench.service("x", { node: "n2" }); // index 7
+    bench.check("node-check", { node: "n2" }); // index 8
     assert.deepEqual([index(bench, "web"), index(bench, "x"), index(bench, "db")], [8, 8, 6]);
-    bench.check("own", { node: "n2", serviceId: "x" }); // 9
+    bench.check("own", { node: "n2", serviceId: "x" }); // index 9
     assert.deepEqual([index(bench, "web"), index(bench, "x")], [8, 9]);
     assert.equal(bench.store.catalog.services({}).index, 7);
     assert.equal(bench.store.health.state("any", {}).index, 9);
     assertDone(
       bench.run("catalog.deregister", { node: "n2", serviceId: "", checkId: "node-check" }),
-    ); // 10
+    ); // index 10
     assert.deepEqual([index(bench, "web"), index(bench, "x")], [10, 10]);
   });
 
   it("advances for the old name when an instance is renamed, unlike Consul 1.8.7", () => {
     const bench = createThreeNodes();
-    bench.service("w1", { service: "web2" }); // 7
+    bench.service("w1", { service: "web2" }); // index 7
     assert.deepEqual([index(bench, "web"), index(bench, "web2")], [7, 7]);
-    bench.service("w1", { service: "web3", node: "n2" }); // 8
+    bench.service("w1", { service: "web3", node: "n2" }); // index 8
     assert.deepEqual(
       [index(bench, "web"), bench.store.catalog.serviceNodes(of("web")).value],
       [8, []],
@@ -263,7 +263,7 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     assert.ok(deregister > seen && bench.store.health.node("n1").index >= deregister);
   });
 
-  it("ignores unrelated checks for status and service queries but reports the table's index", () => {
+  it("does not advance a check query's wake-up index for unrelated checks, but reports the table's index", () => {
     const bench = createThreeNodes();
     bench.check("bad", { status: "critical" });
     const critical = bench.store.health.state("critical", {});

@@ -25,7 +25,7 @@ describe("the cluster version", () => {
     });
   }
 
-  it("does not fall when an older backup is restored", () => {
+  it("does not decrease when an older backup is restored", () => {
     const bench = createHarnessAtVersion(2);
     const chunks = snapshotChunks(createHarnessAtVersion(0));
     assertDone(bench.run("restore", { step: "begin", id: "r" }));

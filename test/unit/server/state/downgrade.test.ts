@@ -24,14 +24,14 @@ describe("downgradeBody", () => {
     assert.deepEqual(batch, original);
   });
 
-  it("applies the policy of a task status field to reports", () => {
+  it("applies a task status field's downgrade policy to status reports too", () => {
     const result = downgradeBody("swarm.report", { reports: [{ status: task.status }] }, 1, {
       "tasks/status.extra": [2, "omit"],
     });
     assert.deepEqual(result, { reports: [{ status: { state: "running" } }] });
   });
 
-  it("leaves a field alone when its policy is keep or every server knows it", () => {
+  it('preserves a field when its policy is "keep" or every server supports it', () => {
     assert.deepEqual(
       downgradeBody("swarm.write", batch, 1, { "tasks/status.extra": [2, "keep"] }),
       batch,

@@ -102,7 +102,7 @@ describe("catalog removal records", () => {
     assert.equal(listRegistered(harness), "web,hot,up");
   });
 
-  it("block the checks of a removed service and report the service", () => {
+  it("block re-registering a removed service's checks and report the service as removed", () => {
     const harness = setUp();
     remove(harness, { serviceId: "web" });
     assert.deepEqual(

@@ -149,7 +149,7 @@ describe("a restore that keeps the membership", () => {
     });
   });
 
-  it("drops unfinished tasks of absent nodes, and resends the others to their nodes", () => {
+  it("drops unfinished tasks of nodes that are not in the cluster and resends the remaining assignments", () => {
     const running = new Replica([cluster("c"), node("n1", "h1")]);
     const finished = task("finished", {
       nodeId: "gone",
@@ -190,7 +190,7 @@ describe("a restore in the format of older servers", () => {
     );
   });
 
-  it("detects in advance that it would invalidate certificates or node tokens", () => {
+  it("detects before committing whether the restore would invalidate certificates or node tokens", () => {
     const running = new Replica([cluster("c"), node("n1", "h1")], [token("n1-token", "n1")]);
     const backups = [
       new Replica([cluster("other")], [token("n1-token", "n1")]),

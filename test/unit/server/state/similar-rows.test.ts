@@ -25,7 +25,7 @@ function* rows(seed: number): Generator<object> {
 }
 
 describe("similar rows", () => {
-  it("encode to the same bytes after equal values are shared", () => {
+  it("encode to the same bytes after equal values are deduplicated", () => {
     let previous: unknown;
     for (const row of rows(1)) {
       const bytes = encodeMsgpack([previous, row]);
@@ -35,7 +35,7 @@ describe("similar rows", () => {
     }
   });
 
-  it("encode to the same bytes with RowEncoder as individually", () => {
+  it("encode to the same bytes with RowEncoder as with encodeMsgpack", () => {
     const encoder = new RowEncoder("tasks");
     for (const row of rows(2))
       assert.deepEqual(Buffer.concat(encoder.encode(row)), encodeMsgpack(["tasks", row]));

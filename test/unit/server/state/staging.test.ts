@@ -84,7 +84,7 @@ describe("a restore through the log", () => {
     assert.ok(replica.set("later") > index);
   });
 
-  it("raises a newer cluster's indexes above those in the snapshot", async () => {
+  it("advances the cluster's index past the snapshot's when the snapshot has higher indexes", async () => {
     const old = new Replica();
     const written = old.set("old", 5_000);
     const young = new Replica();

@@ -63,7 +63,7 @@ describe("virtual IP rules", () => {
     ]);
   });
 
-  it("rewrites only changed chains and switches the UDP zone when a task is removed", () => {
+  it("rewrites only changed chains and switches the UDP conntrack zone when a task is removed", () => {
     const two = rules(NOTHING, 0, "10.0.0.2", "10.0.0.3");
     assert.deepEqual(planChanges(two, rules(two, 0, "10.0.0.2", "10.0.0.3")), []);
     assert.equal(

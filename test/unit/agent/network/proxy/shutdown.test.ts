@@ -16,7 +16,7 @@ it("does not reopen a published port when a change arrives during shutdown", asy
   await assert.rejects(node.roundTrip("x"), { code: "ECONNREFUSED" });
 });
 
-it("closes its ports when the node is removed, and requests the whole table afterwards", async () => {
+it("closes published ports when the node is removed, then requests the full routing table", async () => {
   await using node = await PublishedService.create();
   const task = await node.task("a", (socket) => socket.end("a"));
   await node.setTasksAndWait([task]);

@@ -197,7 +197,7 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     );
   });
 
-  it("opens only on nodes with a task when the service is published locally", async () => {
+  it("listens only on nodes that run a task when kvorum.publish.local is set", async () => {
     await using web = await PublishedService.create();
     const [here, there] = [
       await web.task("here", echoWithId("here")),

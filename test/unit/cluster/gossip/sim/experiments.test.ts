@@ -9,7 +9,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     [30, 0],
     [100, 0.25],
   ] as const) {
-    it(`spreads within 1.5 times the published model, ${n} members, ${loss * 100}% loss`, () => {
+    it(`spreads an update to ${n} members at ${loss * 100}% loss within 1.5 times the time predicted by Serf's model`, () => {
       for (const { share, measuredMs, modelMs } of measureSpread({
         n,
         loss,

@@ -32,7 +32,7 @@ describe("RaftCore, CheckQuorum (thesis §6.2)", () => {
     assert.ok(cluster.leaders.includes("a"));
   });
 
-  it("counts late ticks once, so a stalled leader does not step down", () => {
+  it("does not step down when its own timer ticks are delayed by a stall", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.tick("a", 3, 500);
     assert.equal(cluster.at("a").core.role, "leader");

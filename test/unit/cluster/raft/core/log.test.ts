@@ -47,7 +47,7 @@ describe("EntryLog", () => {
     );
   });
 
-  it("has no term for the index before entries that precede the snapshot", () => {
+  it("does not know the term before its first entry when the log overlaps the snapshot", () => {
     const log = new EntryLog(entries([2, 2, 3], 5), at(6, 2));
     assert.deepEqual([log.firstIndex, log.termAt(4), log.termAt(5)], [5, undefined, 2]);
   });
@@ -59,7 +59,7 @@ describe("EntryLog", () => {
     [2, 2, false],
     [9, 1, false],
   ] as const) {
-    it(`a log that ends at ${lastIndex} of term ${lastTerm} is ${upToDate ? "" : "not "}up to date against 3 of term 2 (Raft paper §5.4.1)`, () => {
+    it(`considers a log ending at index ${lastIndex}, term ${lastTerm} ${upToDate ? "" : "not "}up to date when its own ends at index 3, term 2 (Raft paper §5.4.1)`, () => {
       assert.equal(
         new EntryLog(entries([1, 1, 2]), undefined).isUpToDate(
           asIndex(lastIndex),
@@ -123,7 +123,7 @@ describe("EntryLog", () => {
     [{ entries: 100, bytes: 2 * EACH }, 6, 4],
     [{ entries: 0, bytes: 1e6 }, 6, 6],
   ] as const) {
-    it(`compacts up to ${cut} with a tail of ${tail.entries} entries and ${tail.bytes} bytes and a limit of ${limit}`, () => {
+    it(`compacts up to index ${cut} when retaining ${tail.entries} entries or ${tail.bytes} bytes, with a maximum index of ${limit}`, () => {
       assert.equal(
         new EntryLog(entries([1, 1, 1, 1, 1, 1]), undefined).getCompactionIndex(
           tail,

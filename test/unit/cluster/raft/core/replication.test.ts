@@ -130,7 +130,7 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
     [[2, 2], false],
     [[9, 1], false],
   ] as const) {
-    it(`${granted ? "votes" : "does not vote"} for a log that ends at ${last[0]} of term ${last[1]}, its own ending at ${MINE[0]} of term ${MINE[1]} (§5.4.1)`, () => {
+    it(`${granted ? "grants" : "denies"} a vote to a candidate at index ${last[0]}, term ${last[1]} when its own log ends at index ${MINE[0]}, term ${MINE[1]} (§5.4.1)`, () => {
       for (const pre of [true, false]) {
         const a = expireVoteWithholding(new Server("a", buildDisk([1, 2, 2], ["a", "b", "c"]), {}));
         const [answer] = receive(a, "b", voteRequest(4, last, { pre }));

@@ -1,4 +1,4 @@
-import type { Labels, Resources } from "./spec.ts";
+import type { Labels, Resources } from "./common.ts";
 
 /**
  * Container options that Docker's Swarm API has no field for. Durations are in nanoseconds, and

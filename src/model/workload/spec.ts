@@ -3,10 +3,11 @@
  * superset of Swarm's model and keeps its field names, so that older rows need no migration. Stored
  * specs are validated and normalized. Durations are in nanoseconds, and sizes are in bytes.
  */
+import type { Labels, Resources } from "./common.ts";
 import type { ContainerOptions, TaskOptions } from "./container.ts";
 import type { Ownership } from "./ownership.ts";
 
-export type Labels = Readonly<Record<string, string>>;
+export type { GenericResource, Labels, Resources } from "./common.ts";
 
 export interface Annotations extends Ownership {
   readonly Name: string;
@@ -197,16 +198,6 @@ export interface ConfigReference {
   readonly Runtime?: Readonly<Record<string, never>>;
   readonly ConfigID: string;
   readonly ConfigName: string;
-}
-
-export interface Resources {
-  readonly NanoCPUs?: number;
-  readonly MemoryBytes?: number;
-  readonly GenericResources?: readonly GenericResource[];
-}
-export interface GenericResource {
-  readonly NamedResourceSpec?: { readonly Kind: string; readonly Value: string };
-  readonly DiscreteResourceSpec?: { readonly Kind: string; readonly Value: number };
 }
 
 export interface RestartPolicy {

@@ -1,6 +1,8 @@
+import { pause } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   buildResourcePrefix,
+  type ClusterRow,
   getResource,
   listResources,
   type MethodRequest,
@@ -18,6 +20,8 @@ import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { newUuid } from "../uuid.ts";
 
 const TOKEN_BYTES = 32;
+const CLUSTER_WAIT_MS = 10_000;
+const CLUSTER_POLL_MS = 50;
 
 export function readResources(
   state: StateStore,
@@ -56,8 +60,7 @@ export async function enableKubernetes(
   context: ServerContext,
   { rotate }: MethodRequest<"Kubernetes.Enable">,
 ): Promise<MethodResponse<"Kubernetes.Enable">> {
-  const cluster = context.state.swarm.cluster().value;
-  if (cluster === undefined) throw new KvorumError("unavailable", "The cluster has no CA yet");
+  const cluster = await waitForCluster(context);
   const { enabled, defaultPolicy } = context.access.settings;
   if (cluster.kubernetes !== undefined && !rotate)
     return { token: enabled && defaultPolicy === "deny" ? "" : cluster.kubernetes.token };
@@ -68,6 +71,19 @@ export async function enableKubernetes(
   ]);
   const options = { datacenter: "", token: "" };
   return enableKubernetes(context, { rotate: rotate && conflicts.length > 0, options });
+}
+
+/** Waits for the cluster row, which the first leader writes shortly after its election. */
+async function waitForCluster({ state, platform }: ServerContext): Promise<ClusterRow> {
+  for (let waitedMs = 0; waitedMs < CLUSTER_WAIT_MS; waitedMs += CLUSTER_POLL_MS) {
+    const cluster = state.swarm.cluster().value;
+    if (cluster !== undefined) return cluster;
+    await pause(platform.clock, CLUSTER_POLL_MS);
+  }
+  throw new KvorumError(
+    "unavailable",
+    "The cluster has no CA yet; check that all servers are upgraded",
+  );
 }
 
 export async function writeResource(

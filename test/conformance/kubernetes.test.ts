@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { buildBusyboxArchive, missingForEngine } from "../e2e/docker/daemon.ts";
+import { Host } from "../e2e/docker/host.ts";
+import { cannotRun } from "../support/missing.ts";
+import { Network } from "../support/network.ts";
+import { createTempDirectory, removeDirectory } from "../support/processes.ts";
+import { findMissingTool, type RunOptions, runScenario } from "./kubernetes/runner.ts";
+import { readScenario, type Scenario } from "./kubernetes/scenario.ts";
+
+const missing = missingForEngine() ?? findMissingTool();
+/** The scenarios that need only the API server. */
+const scenarios = ["apply", "companions", "misspelled", "server-apply"].map(readScenario);
+
+/** A manager and a worker, each with a Docker engine. */
+describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
+  const directory = createTempDirectory("k");
+  let network: Network | undefined;
+  let hosts: readonly Host[] = [];
+  let options: RunOptions = { kubeconfig: "" };
+
+  before(async () => {
+    if (missing !== undefined) return;
+    network = new Network(2);
+    hosts = network.hosts.map(
+      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(directory, `${at + 1}`) }),
+    );
+    const image = join(directory, "busybox.tar");
+    await buildBusyboxArchive(image);
+    await Promise.all(hosts.map((host) => startHost(host, image)));
+    const namespace = network.hosts[0]?.namespace ?? "";
+    options = { kubeconfig: await formCluster(hosts), namespace };
+  });
+
+  after(async () => {
+    await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
+    network?.[Symbol.dispose]();
+    removeDirectory(directory);
+  });
+
+  const defineTest = (scenario: Scenario): void => {
+    it(scenario.name, async (t) => {
+      if (missing !== undefined) return cannotRun(t, `${missing} (Kubernetes scenarios)`);
+      const failures = await runScenario(scenario, options);
+      assert.equal(failures.length, 0, failures.join("\n"));
+    });
+  };
+  describe("concurrent scenarios", { concurrency: 3 }, () => {
+    for (const scenario of scenarios) if (!scenario.isExclusive) defineTest(scenario);
+  });
+  for (const scenario of scenarios) if (scenario.isExclusive) defineTest(scenario);
+});
+
+async function startHost(host: Host, image: string): Promise<void> {
+  await host.start();
+  await host.engine("import", "-c", 'CMD ["sh"]', "-c", "ENV PATH=/bin", image, "busybox:latest");
+  // Keep DNS queries for unknown names from leaving the host.
+  await host.command(
+    "iptables",
+    "-w",
+    "-A",
+    "FORWARD",
+    "-p",
+    "udp",
+    "--dport",
+    "53",
+    "-j",
+    "REJECT",
+  );
+}
+
+/** Makes the first host a manager and the others workers. Returns a kubeconfig. */
+async function formCluster([manager, ...workers]: readonly Host[]): Promise<string> {
+  assert(manager !== undefined);
+  await manager.docker("swarm", "init", "--listen-addr", manager.address);
+  const token = await manager.docker("swarm", "join-token", "-q", "worker");
+  for (const worker of workers)
+    await worker.docker("swarm", "join", "--token", token, `${manager.address}:2377`);
+  return manager.command(manager.program, "kubeconfig", `-http-addr=${manager.address}:8500`);
+}

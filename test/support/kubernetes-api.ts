@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import type { IncomingMessage } from "node:http";
+import { Agent, request } from "node:https";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { KubernetesApiServer } from "../../src/api/kubernetes/index.ts";
+import type { RunningNode } from "../../src/daemon/roles/index.ts";
+import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
+import { createRealPlatform } from "../../src/lib/platform/index.ts";
+import { Scope } from "../../src/lib/util/scope.ts";
+import { getPath } from "../../src/model/kubernetes/schema/index.ts";
+
+const ADMIN_TOKEN = "admin-token";
+export const CORE = "/api/v1/namespaces/default";
+export const APPS = "/apis/apps/v1/namespaces/default";
+
+export interface Reply {
+  readonly status: number;
+  readonly warnings: string;
+  readonly body: unknown;
+  /** Returns the value at a dotted path of the body. */
+  at(path: string): unknown;
+}
+
+export function buildPodSpec(container: object = {}, spec: object = {}): object {
+  return { containers: [{ name: "app", image: "busybox:1", ...container }], ...spec };
+}
+
+export function buildDeployment(name: string, podSpec = buildPodSpec(), spec: object = {}): object {
+  const template = { metadata: { labels: { app: name } }, spec: podSpec };
+  return {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { name },
+    spec: { selector: { matchLabels: { app: name } }, template, ...spec },
+  };
+}
+
+/** The Kubernetes API of an in-process server, with a client for it. */
+export class TestApi implements AsyncDisposable {
+  token = ADMIN_TOKEN;
+  readonly #scope = new Scope();
+  #agent = new Agent();
+  #host = "127.0.0.1";
+  #port = 0;
+
+  /** Returns only a client, for the API of a running agent. */
+  static connect(server: string, ca: string, token: string): TestApi {
+    const api = new TestApi();
+    const { hostname, port } = new URL(server);
+    api.token = token;
+    api.#host = hostname;
+    api.#port = Number(port);
+    api.#agent = new Agent({ ca, keepAlive: true });
+    return api;
+  }
+
+  static async start(node: RunningNode): Promise<TestApi> {
+    const api = new TestApi();
+    const { clock, random, log } = createRealPlatform(api.#scope, {
+      log: { level: "error", write: (line) => process.stderr.write(line) },
+    });
+    const server = new KubernetesApiServer({
+      backend: node.backend,
+      clock,
+      random,
+      logger: log.logger,
+      getAdminToken: () => ADMIN_TOKEN,
+    });
+    const ca = await createCa("test", clock.wall());
+    const { certificate, key } = await issueCertificate(ca, {
+      subject: { commonName: "test", unit: "test", organization: "test" },
+      addresses: ["127.0.0.1"],
+      now: clock.wall(),
+      lifetimeMs: 3_600_000,
+    });
+    server.setCertificate(certificate, key);
+    api.#port = await api.#scope.use(server).listen("127.0.0.1", 0);
+    api.#agent = new Agent({ ca: ca.certificate, keepAlive: true });
+    return api;
+  }
+
+  async send(method: string, path: string, body?: unknown, headers: object = {}): Promise<Reply> {
+    const response = await this.#open(method, path, body, headers);
+    const parsed: unknown = JSON.parse(await text(response));
+    return {
+      status: response.statusCode ?? 0,
+      warnings: response.headers.warning ?? "",
+      body: parsed,
+      at: (field) => getPath(parsed, field),
+    };
+  }
+
+  async create(path: string, object: object): Promise<Reply> {
+    const reply = await this.send("POST", path, object);
+    assert.equal(reply.status, 201, String(reply.at("message")));
+    return reply;
+  }
+
+  patch(path: string, patch: unknown, type = "merge-patch+json"): Promise<Reply> {
+    return this.send("PATCH", path, patch, { "content-type": `application/${type}` });
+  }
+
+  /** Starts a watch, and returns a function that reads the next event as `TYPE name-or-code`. */
+  async watch(path: string, query: string): Promise<() => Promise<string>> {
+    const response = await this.#open("GET", `${path}?watch=true&${query}`, undefined, {});
+    const reader = createInterface({ input: response }).on("error", () => undefined);
+    const lines = reader[Symbol.asyncIterator]();
+    return async () => {
+      const { type, object } = JSON.parse((await lines.next()).value);
+      return `${type} ${object.metadata.name ?? object.code ?? ""}`.trim();
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#agent.destroy();
+    await this.#scope[Symbol.asyncDispose]();
+  }
+
+  #open(method: string, path: string, body: unknown, extra: object): Promise<IncomingMessage> {
+    const payload = typeof body === "string" ? body : (JSON.stringify(body) ?? "");
+    const headers = {
+      authorization: `Bearer ${this.token}`,
+      "content-length": Buffer.byteLength(payload),
+      ...extra,
+    };
+    const options = { host: this.#host, port: this.#port, agent: this.#agent };
+    return new Promise((resolve, reject) =>
+      request({ ...options, method, path, headers }, resolve)
+        .on("error", reject)
+        .end(payload),
+    );
+  }
+}

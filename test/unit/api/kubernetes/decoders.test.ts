@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { describe, it } from "node:test";
+import { decodeProtobuf } from "../../../../src/api/kubernetes/protobuf.ts";
+import { parseLabelSelector } from "../../../../src/api/kubernetes/selection.ts";
+import { buildTable } from "../../../../src/api/kubernetes/tables/table.ts";
+import {
+  type AnyObject,
+  formatSelector,
+  getApiVersion,
+  KIND_NAMES,
+} from "../../../../src/model/kubernetes/index.ts";
+import {
+  decodeObject,
+  getKindType,
+  normalizeObject,
+  StatusError,
+  type ValueType,
+} from "../../../../src/model/kubernetes/schema/index.ts";
+import { validateObject } from "../../../../src/server/resource-store/validation/index.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
+
+/** Request bodies of kubectl 1.34.3 and Helm 4.2.0, with their JSON form. */
+const RECORDED: readonly {
+  readonly command: string;
+  readonly base64: string;
+  readonly decoded: { readonly apiVersion: string; readonly kind: string };
+}[] = readFileSync(new URL("protobuf-bodies.jsonl", import.meta.url), "utf8")
+  .trim()
+  .split("\n")
+  .map((line) => JSON.parse(line))
+  .filter(({ decoded }) => decoded.kind !== "DeleteOptions");
+
+/** Generates a well-typed value in which any field may be missing, null or empty. */
+function generateValue(type: ValueType, random: (below: number) => number): unknown {
+  const pick = <T>(...choices: readonly T[]): T | undefined => choices[random(choices.length)];
+  switch (type.kind) {
+    case "struct": {
+      const fields = [...type.fields].filter(() => random(type.fields.size > 8 ? 4 : 2) === 0);
+      return Object.fromEntries(
+        fields.map(([name, field]) => [name, generateValue(field.type, random)]),
+      );
+    }
+    case "list":
+      return Array.from({ length: random(3) }, () => generateValue(type.item, random));
+    case "map":
+      return Object.fromEntries([
+        [pick("a", "__proto__", "cpu"), generateValue(type.item, random)],
+      ]);
+    case "string":
+      return pick(null, "", "a", "/A b", ...(type.values ?? []));
+    case "int32":
+    case "int64":
+      return pick(0, 1, -1, 70_000);
+    case "intOrString":
+      return pick<unknown>(0, 80, "", "http", "10%");
+    case "quantity":
+      return pick<unknown>(0.5, "1Gi", "-1");
+    case "boolean":
+      return pick(true, false);
+    case "time":
+    case "microTime":
+      return "2026-01-02T03:04:05.678+01:00";
+    default:
+      return null;
+  }
+}
+
+describe("Kubernetes decoders", () => {
+  it("decode recorded protobuf bodies like their JSON form", () => {
+    for (const { command, base64, decoded } of RECORDED) {
+      const type = getKindType(decoded.apiVersion, decoded.kind);
+      const value = decodeProtobuf(Buffer.from(base64, "base64"), type);
+      assert.deepEqual(decodeObject(value, type), decodeObject(decoded, type), command);
+    }
+  });
+
+  it("accept a corrupted protobuf body or reject it with 400", () => {
+    for (let seed = 1; seed <= 1_000; seed++) {
+      const random = createSeededRandom(seed);
+      const sample = RECORDED[random(RECORDED.length)];
+      assert(sample !== undefined);
+      const type = getKindType(sample.decoded.apiVersion, sample.decoded.kind);
+      const body = Buffer.from(sample.base64, "base64");
+      for (let count = 0; count < 3; count++) body[random(body.length)] = random(256);
+      try {
+        normalizeObject(decodeProtobuf(body, type), type);
+      } catch (error) {
+        assert(
+          error instanceof StatusError && error.failure.code === 400,
+          `seed ${seed}: ${error}`,
+        );
+      }
+    }
+  });
+
+  it("normalize any well-typed object idempotently, so that it can be validated and shown", () => {
+    for (let seed = 1; seed <= 40; seed++) {
+      const random = createSeededRandom(seed);
+      for (const kind of KIND_NAMES) {
+        const apiVersion = getApiVersion(kind);
+        const type = getKindType(apiVersion, kind);
+        const input = {
+          ...Object(generateValue(type, random)),
+          apiVersion,
+          kind,
+          metadata: { name: "a" },
+        };
+        const object = normalizeObject(input, type) as unknown as AnyObject;
+        assert.doesNotThrow(() => {
+          assert.deepEqual(normalizeObject(object, type), object);
+          if (validateObject(object, undefined).length > 0) return;
+          assert.deepEqual(validateObject(object, object), []);
+          buildTable(kind, [object], { now: 0, embed: () => null });
+        }, `seed ${seed}, ${kind}`);
+      }
+    }
+  });
+
+  it("name the path of a value with the wrong type", () => {
+    const pod = { spec: { containers: [{ env: [{ name: "A", value: 1 }] }] } };
+    assert.throws(
+      () => decodeObject(pod, getKindType("v1", "Pod")),
+      /cannot unmarshal number into .*spec\.containers\[0\]\.env\[0\]\.value of type string/,
+    );
+  });
+
+  it("parse label selectors, and reject malformed ones", () => {
+    const matchExpressions = parseLabelSelector("a==1, b != 2,c in (x, y),!d,e,f>3,g=");
+    assert.equal(
+      formatSelector({ matchExpressions }),
+      "a in (1),b notin (2),c in (x,y),!d,e,f>3,g in ()",
+    );
+    for (const text of ["a,", ",a", "a in (b", "a b", "=1", "a=(b)"])
+      assert.throws(() => parseLabelSelector(text), StatusError, text);
+  });
+});

@@ -1,0 +1,238 @@
+import assert from "node:assert/strict";
+import { Readable } from "node:stream";
+import { after, before, describe, it } from "node:test";
+import { KIND_NAMES, KINDS } from "../../../../src/model/kubernetes/index.ts";
+import { asList, getPath } from "../../../../src/model/kubernetes/schema/index.ts";
+import {
+  APPS,
+  buildDeployment,
+  buildPodSpec,
+  CORE,
+  type Reply,
+  TestApi,
+} from "../../../support/kubernetes-api.ts";
+import { READ, TestCluster, WRITE } from "../../server/cluster.ts";
+
+const TABLE = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
+const listInvalidFields = (reply: Reply): readonly unknown[] =>
+  asList(reply.at("details.causes")).map((cause) => getPath(cause, "field"));
+
+describe("Kubernetes API", () => {
+  let cluster: TestCluster;
+  let api: TestApi;
+  before(async () => {
+    cluster = await TestCluster.start(1);
+    api = await TestApi.start(cluster.leader);
+  });
+  after(async () => {
+    await api[Symbol.asyncDispose]();
+    await cluster[Symbol.asyncDispose]();
+  });
+  const createService = (name: string, spec: object): Promise<Reply> =>
+    api.send("POST", `${CORE}/services`, { metadata: { name }, spec });
+
+  it("rejects a missing or wrong bearer token, even for discovery", async () => {
+    for (const authorization of ["", "Bearer wrong", "Bearer anonymous"])
+      assert.equal((await api.send("GET", "/version", undefined, { authorization })).status, 401);
+  });
+
+  it("increments the generation only for a changed spec, and writes nothing for no change", async () => {
+    const path = `${APPS}/deployments/generation`;
+    const created = await api.create(`${APPS}/deployments`, buildDeployment("generation"));
+    const same = await api.send("PUT", path, buildDeployment("generation"));
+    assert.deepEqual(same.body, created.body);
+    await api.patch(path, { metadata: { labels: { a: "b" } }, status: { replicas: 7 } });
+    await api.patch(`${path}/status`, { spec: { replicas: 9 }, status: { readyReplicas: 1 } });
+    await api.patch(`${path}/scale`, { spec: { replicas: 0 } });
+    const { at } = await api.send("GET", path);
+    assert.deepEqual([at("metadata.generation"), at("spec.replicas")], [2, 0]);
+    assert.deepEqual(at("status"), { readyReplicas: 1 });
+    assert.equal((await api.send("PUT", path, created.body)).status, 409);
+  });
+
+  it("loses none of several concurrent patches", async () => {
+    await api.create(`${CORE}/configmaps`, { metadata: { name: "shared" } });
+    const keys = ["a", "b", "c", "__proto__", "constructor"];
+    const path = `${CORE}/configmaps/shared`;
+    await Promise.all(keys.map((key) => api.patch(path, `{"data":{"${key}":"1"}}`)));
+    const data = (await api.send("GET", path)).at("data");
+    assert.deepEqual(Object.keys(data ?? {}).sort(), keys.sort());
+  });
+
+  it("allocates distinct addresses and ports, and keeps them when an update omits them", async () => {
+    const spec = { type: "NodePort", ports: [{ port: 80 }] };
+    const first = await createService("first", spec);
+    assert.match(String(first.at("spec.clusterIP")), /^10\.96\./);
+    const replaced = await api.send("PUT", `${CORE}/services/first`, {
+      metadata: { name: "first" },
+      spec,
+    });
+    assert.deepEqual(replaced.at("spec"), first.at("spec"));
+    const fixed = { ...spec, clusterIP: "10.96.0.7" };
+    const racing = await Promise.all(["a", "b", "c"].map((name) => createService(name, fixed)));
+    assert.deepEqual(racing.map(({ status }) => status).sort(), [201, 422, 422]);
+    const clash = await createService("clash", { ...spec, ports: first.at("spec.ports") });
+    assert.deepEqual(listInvalidFields(clash), ["spec.ports[0].nodePort"]);
+    const internal = await api.patch(`${CORE}/services/first`, { spec: { type: "ClusterIP" } });
+    assert.deepEqual(internal.at("spec.ports"), [{ port: 80, protocol: "TCP", targetPort: 80 }]);
+  });
+
+  it("names the invalid field of a pod, and refuses security settings that it cannot enforce", async () => {
+    const cases: readonly (readonly [container: object, field: string])[] = [
+      [{ image: "" }, "image"],
+      [{ imagePullPolicy: "never" }, "imagePullPolicy"],
+      [{ livenessProbe: {} }, "livenessProbe"],
+      [{ volumeMounts: [{ name: "absent", mountPath: "/a" }] }, "volumeMounts[0].name"],
+      [{ resources: { requests: { cpu: 2 }, limits: { cpu: "1" } } }, "resources.requests"],
+      [{ securityContext: { procMount: "Unmasked" } }, "securityContext.procMount"],
+      [{ securityContext: { seLinuxOptions: { type: "a" } } }, "securityContext.seLinuxOptions"],
+    ];
+    for (const [container, field] of cases) {
+      const pod = { metadata: { name: "invalid" }, spec: buildPodSpec(container) };
+      const reply = await api.send("POST", `${CORE}/pods`, pod);
+      assert.deepEqual(listInvalidFields(reply), [`spec.containers[0].${field}`]);
+    }
+  });
+
+  it("warns about kinds and fields that have no effect, and about unknown fields", async () => {
+    const policies = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies";
+    const policy = await api.create(policies, { metadata: { name: "deny" }, spek: {} });
+    assert.match(policy.warnings, /unknown field \\"spek\\".*not restricted/);
+    const spec = buildPodSpec({}, { priorityClassName: "high" });
+    const deployment = await api.create(`${APPS}/deployments`, buildDeployment("warned", spec));
+    assert.match(deployment.warnings, /spec\.template\.spec\.priorityClassName/);
+  });
+
+  it("keeps an object until its finalizers are removed", async () => {
+    const path = `${CORE}/configmaps/held`;
+    await api.create(`${CORE}/configmaps`, { metadata: { name: "held", finalizers: ["a/b"] } });
+    assert.equal((await api.send("DELETE", path, { preconditions: { uid: "x" } })).status, 409);
+    const deleted = await api.send("DELETE", path, { propagationPolicy: "Foreground" });
+    assert.deepEqual(deleted.at("metadata.finalizers"), ["a/b", "foregroundDeletion"]);
+    await api.patch(path, { metadata: { finalizers: null } });
+    assert.equal((await api.send("GET", path)).status, 404);
+  });
+
+  it("creates nothing in a missing or terminating namespace", async () => {
+    const create = async (): Promise<number> =>
+      (await api.send("POST", "/api/v1/namespaces/old/secrets", { metadata: { name: "a" } }))
+        .status;
+    assert.equal(await create(), 404);
+    await api.create("/api/v1/namespaces", { metadata: { name: "old" } });
+    const deleted = await api.send("DELETE", "/api/v1/namespaces/old");
+    assert.equal(deleted.at("status.phase"), "Terminating");
+    assert.equal(await create(), 403);
+  });
+
+  it("evicts only as many pods as their budget allows", async () => {
+    const budgets = "/apis/policy/v1/namespaces/default/poddisruptionbudgets";
+    const labels = { app: "db" };
+    await api.create(budgets, {
+      metadata: { name: "db" },
+      spec: { selector: { matchLabels: labels } },
+    });
+    await api.patch(`${budgets}/db/status`, {
+      status: { observedGeneration: 1, disruptionsAllowed: 1 },
+    });
+    const names = ["db-0", "db-1"];
+    const status = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
+    for (const name of names) {
+      await api.create(`${CORE}/pods`, { metadata: { name, labels }, spec: buildPodSpec() });
+      await api.patch(`${CORE}/pods/${name}/status`, { status });
+    }
+    const replies = await Promise.all(
+      names.map((name) =>
+        api.send("POST", `${CORE}/pods/${name}/eviction`, { metadata: { name } }),
+      ),
+    );
+    assert.deepEqual(replies.map((reply) => reply.status).sort(), [201, 429]);
+    const table = await api.send("GET", `${CORE}/pods?labelSelector=app%3Ddb`, undefined, TABLE);
+    const shown = asList(table.at("rows")).map((row) => asList(getPath(row, "cells"))[2]);
+    assert.deepEqual(shown.sort(), ["Running", "Terminating"]);
+  });
+
+  it("stores an autoscaling/v1 autoscaler as v2", async () => {
+    const path = (version: string): string =>
+      `/apis/autoscaling/${version}/namespaces/default/horizontalpodautoscalers`;
+    const scaleTargetRef = { kind: "Deployment", name: "web" };
+    const spec = { scaleTargetRef, maxReplicas: 3, targetCPUUtilizationPercentage: 70 };
+    const created = await api.create(path("v1"), { metadata: { name: "web" }, spec });
+    assert.deepEqual(created.at("spec"), { ...spec, minReplicas: 1 });
+    const [metric] = asList((await api.send("GET", `${path("v2")}/web`)).at("spec.metrics"));
+    assert.equal(getPath(metric, "resource.target.averageUtilization"), 70);
+  });
+
+  it("lists every kind as a table", async () => {
+    for (const kind of KIND_NAMES) {
+      const { group, version, plural } = KINDS[kind];
+      const path = `${group === "" ? "/api" : `/apis/${group}`}/${version}/${plural}`;
+      assert.equal((await api.send("GET", path, undefined, TABLE)).at("kind"), "Table", kind);
+    }
+  });
+
+  it("reports an object that enters or leaves a watch's selector as added or deleted", async () => {
+    const path = `${CORE}/serviceaccounts`;
+    const version = (await api.send("GET", path)).at("metadata.resourceVersion");
+    await api.create(path, { metadata: { name: "one", labels: { tier: "a" } } });
+    const next = await api.watch(
+      path,
+      `resourceVersion=${version}&labelSelector=tier+in+(a,b),!old`,
+    );
+    await api.create(path, { metadata: { name: "unselected" } });
+    await api.patch(`${path}/one`, { metadata: { labels: { tier: "b" } } });
+    await api.patch(`${path}/one`, { metadata: { labels: { old: "" } } });
+    assert.deepEqual(
+      [await next(), await next(), await next()],
+      ["ADDED one", "MODIFIED one", "DELETED one"],
+    );
+    const initial = await api.watch(
+      path,
+      "sendInitialEvents=true&fieldSelector=metadata.name%3Done",
+    );
+    assert.deepEqual([await initial(), await initial()], ["ADDED one", "BOOKMARK"]);
+  });
+
+  it("refuses bodies and patches beyond the limits", async () => {
+    const path = `${CORE}/configmaps`;
+    const withData = (bytes: number): object => ({
+      metadata: { name: "big" },
+      data: { a: "x".repeat(bytes) },
+    });
+    assert.equal((await api.send("POST", path, withData(4 << 20))).status, 413);
+    assert.equal((await api.send("POST", path, withData(1100 << 10))).status, 422);
+    assert.equal(
+      (await api.send("POST", path, `${"[".repeat(1e5)}${"]".repeat(1e5)}`)).status,
+      400,
+    );
+    await api.create(path, withData(1000));
+    const copies = Array.from({ length: 30 }, (_, at) => ({
+      op: "copy",
+      from: "/data",
+      path: `/data/${at}`,
+    }));
+    assert.equal((await api.patch(`${path}/big`, copies, "json-patch+json")).status, 413);
+  });
+});
+
+describe("Kubernetes watches in a cluster", () => {
+  it("continue through a leader change, and expire when the state is restored", async () => {
+    await using cluster = await TestCluster.start(3);
+    const [follower] = cluster.followers;
+    assert(follower !== undefined);
+    await using api = await TestApi.start(follower);
+    const path = `${CORE}/configmaps`;
+    await api.create(path, { metadata: { name: "before" } });
+    const next = await api.watch(path, "");
+    assert.equal(await next(), "ADDED before");
+    await cluster.stop(cluster.leader);
+    await cluster.waitForVoters(3);
+    const { chunks } = await follower.backend.saveSnapshot({ options: READ });
+    const backup: Uint8Array[] = [];
+    for await (const chunk of chunks) backup.push(chunk);
+    await api.create(path, { metadata: { name: "after" } });
+    assert.equal(await next(), "ADDED after");
+    await follower.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
+    assert.equal(await next(), "ERROR 410");
+    assert.equal(asList((await api.send("GET", path)).at("items")).length, 1);
+  });
+});

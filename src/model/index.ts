@@ -81,6 +81,7 @@ export { isSwarmId, newSwarmId } from "./workload/ids.ts";
 export * from "./workload/instances.ts";
 export type * from "./workload/logs.ts";
 export * from "./workload/network-options.ts";
+export * from "./workload/node-labels.ts";
 export type * from "./workload/ownership.ts";
 export { isProcessImage } from "./workload/process-image.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./workload/process-options.ts";

@@ -103,8 +103,11 @@ export class Controllers {
       // accept the outdated plan.
       if (changes.length === 0 || signal.aborted) return;
       try {
-        const { conflicts } = await this.#context.write(changes, { whole: false });
-        planner.requeue(conflicts.flatMap(({ at }) => changes[at] ?? []));
+        // A task must never be assigned without the binding of its volumes.
+        const whole = changes.some(({ table }) => table === "volumes");
+        const { conflicts } = await this.#context.write(changes, { whole });
+        const rejected = conflicts.flatMap(({ at }) => changes[at] ?? []);
+        planner.requeue(whole && rejected.length > 0 ? changes : rejected);
       } catch (error) {
         planner.requeue(changes);
         nodes.reset();

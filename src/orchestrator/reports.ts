@@ -1,11 +1,13 @@
+import { deepEqual } from "../lib/util/deep-equal.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type {
-  NodeDescription,
-  NodeReport,
-  NodeRow,
-  TaskReport,
-  TaskRow,
-  TaskStatus,
+import {
+  isTaskReady,
+  type NodeDescription,
+  type NodeReport,
+  type NodeRow,
+  type TaskReport,
+  type TaskRow,
+  type TaskStatus,
 } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
@@ -83,9 +85,10 @@ export class StatusReportBatcher {
     const view = this.#context.view();
     const reports: TaskReport[] = [];
     const owners: PendingReport[] = [];
+    const now = this.#context.platform.clock.wall();
     for (const waiting of batch) {
       for (const { taskId, status } of waiting.report.statuses) {
-        const update = toTaskReport(view, waiting.report.nodeId, taskId, status);
+        const update = toTaskReport(view, waiting.report.nodeId, taskId, status, now);
         if (update === undefined) continue;
         reports.push(update);
         owners.push(waiting);
@@ -210,10 +213,24 @@ function toTaskReport(
   nodeId: string,
   taskId: string,
   status: TaskStatus,
+  now: number,
 ): TaskReport | undefined {
   const task = view.tasks.get(taskId);
   if (task === undefined || task.nodeId !== nodeId || !movesForward(task, status)) return undefined;
-  return { taskId, seen: task.modifyIndex, status: withStartTime(task, status) };
+  return {
+    taskId,
+    seen: task.modifyIndex,
+    status: withReadinessTime(task, withStartTime(task, status), now),
+  };
+}
+
+/** Sets `readyChangedAt` from the leader's clock. It stays absent until the task is first ready. */
+function withReadinessTime(task: TaskRow, status: TaskStatus, now: number): TaskStatus {
+  if (status.ready === undefined && task.status.ready === undefined) return status;
+  const { readyChangedAt: _reported, ...rest } = status;
+  const isChanged = isTaskReady(task) !== isTaskReady({ status });
+  const readyChangedAt = isChanged ? now : task.status.readyChangedAt;
+  return readyChangedAt === undefined ? rest : { ...rest, readyChangedAt };
 }
 
 function withStartTime({ status: before }: TaskRow, status: TaskStatus): TaskStatus {
@@ -225,8 +242,10 @@ function movesForward({ status: before }: TaskRow, after: TaskStatus): boolean {
   if (getTaskStateRank(after.state) !== getTaskStateRank(before.state))
     return getTaskStateRank(after.state) > getTaskStateRank(before.state);
   return (
-    (["message", "error", "containerId", "pid", "exitCode"] as const).some(
+    (["message", "error", "containerId", "pid", "exitCode", "ready"] as const).some(
       (field) => after[field] !== before[field],
-    ) || after.ports.length !== before.ports.length
+    ) ||
+    after.ports.length !== before.ports.length ||
+    !deepEqual(after.containers, before.containers)
   );
 }

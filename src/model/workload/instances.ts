@@ -29,6 +29,23 @@ export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running" && status.ready !== false;
 }
 
+/** Returns the Unix time in milliseconds since which a task is ready, if it is. */
+export function getReadySince(task: Pick<TaskRow, "status">): number | undefined {
+  const { readyChangedAt, startedAt, at } = task.status;
+  return isTaskReady(task) ? (readyChangedAt ?? startedAt ?? at) : undefined;
+}
+
+/** Returns a task's persistent volumes, each with the name of the volume object behind it. */
+export function listPersistentVolumes(
+  task: Pick<TaskRow, "slot" | "spec">,
+): readonly { readonly name: string; readonly volumeName: string }[] {
+  return (task.spec.Volumes ?? []).flatMap(({ Name, Persistent }) => {
+    if (Persistent === undefined) return [];
+    const suffix = Persistent.PerSlot === true ? `-${getOrdinal(task)}` : "";
+    return [{ name: Name, volumeName: `${Persistent.Name}${suffix}` }];
+  });
+}
+
 /** Reports whether labels satisfy every requirement of a selector. */
 export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
   return selector.every(({ Key, Operator, Values = [] }) => {

@@ -249,6 +249,8 @@ export interface JobRun {
    * starting a new run.
    */
   readonly completions?: number;
+  /** When the run exceeded `MaxFailures`. It starts no more tasks. */
+  readonly failedAt?: number;
 }
 
 /** The ports and virtual IPs that the allocator assigned to a service. */

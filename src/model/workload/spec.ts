@@ -56,7 +56,7 @@ export interface ServiceMode {
   readonly ReplicatedJob?: {
     readonly MaxConcurrent?: number;
     readonly TotalCompletions?: number;
-    /** Ends the run once more than this many tasks have failed, across all slots. */
+    /** Ends the run after more than this many failed tasks and restarts in place, in total. */
     readonly MaxFailures?: number;
   };
   readonly GlobalJob?: Readonly<Record<string, never>>;
@@ -257,8 +257,10 @@ export interface UpdateConfig {
   readonly Recreate?: boolean;
   /** How long a task must be ready before it counts as available. */
   readonly MinReady?: number;
-  /** Leaves existing tasks alone if their ordinal is below this number. */
+  /** Slots whose ordinal is below this number keep their version, also if a task is replaced. */
   readonly Partition?: number;
+  /** Stops no task. A slot gets the new version when its task ends or is evicted. */
+  readonly Manual?: boolean;
 }
 
 export interface EndpointSpec {

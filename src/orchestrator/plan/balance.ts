@@ -5,7 +5,7 @@ import { getNormalizedLabel, PLACEMENT_LABEL, VOLUMES_LABEL } from "./labels.ts"
 import type { Host } from "./node-loads.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
-import { isStateful } from "./volumes.ts";
+import { hasPersistentVolumes, isStateful } from "./volumes.ts";
 
 /** A proposed move of a task to a less loaded node. */
 export interface RebalanceMove {
@@ -23,7 +23,9 @@ export function getUnmovableReason(service: ServiceRow): string | undefined {
   // A stop-first move would interrupt the only task.
   if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first")
     return "it has one task, and is not updated start-first";
-  if (isStateful(service)) return "its tasks keep data on their nodes";
+  if (spec.Identity !== undefined) return "its replicas have stable identities";
+  if (isStateful(service) || hasPersistentVolumes(TaskTemplate))
+    return "its tasks keep data on their nodes";
   const isCached = getNormalizedLabel(spec, VOLUMES_LABEL) === "cache";
   const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(
     ({ Type, ReadOnly }) =>

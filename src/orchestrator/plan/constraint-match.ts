@@ -1,5 +1,5 @@
 import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
-import type { NodeRow } from "../../model/index.ts";
+import { matchesNodeSelectors, type NodeRow, type Placement } from "../../model/index.ts";
 import { type Constraint, parseConstraint } from "./constraint.ts";
 
 export type NodePredicate = (node: NodeRow) => boolean;
@@ -14,6 +14,12 @@ export function compileConstraints(constraints: readonly string[] = []): NodePre
     return "error" in constraint ? () => false : compileConstraint(constraint);
   });
   return (node) => tests.every((test) => test(node));
+}
+
+/** Builds a predicate that tests a node against the constraints and the node selectors. */
+export function compilePlacement(placement: Placement | undefined): NodePredicate {
+  const meetsConstraints = compileConstraints(placement?.Constraints);
+  return (node) => meetsConstraints(node) && matchesNodeSelectors(placement, node);
 }
 
 const NODE_LABEL = "node.labels.";

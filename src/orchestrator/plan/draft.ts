@@ -4,6 +4,7 @@ import type { PlanState } from "./plan-state.ts";
 import { getSlotKey, type ServiceTasks, type Slot, type SlotKey } from "./service-tasks.ts";
 import { SpecMatcher } from "./spec-matcher.ts";
 import { isRunning } from "./states.ts";
+import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** The planner's external inputs. */
 export interface PlanContext {
@@ -18,6 +19,8 @@ export interface PlanContext {
    * as a last resort.
    */
   silentAgents(): ReadonlySet<string>;
+  /** Describes the dependency that a service waits for, if any. */
+  findUnmetDependency(service: ServiceRow): string | undefined;
   newId(): string;
   /**
    * Returns a scheduled job's first run time after `after`, or `undefined` if there is none or the
@@ -29,7 +32,7 @@ export interface PlanContext {
   ): number | undefined;
 }
 
-interface StopReason {
+export interface StopReason {
   readonly by: TaskReasonBy;
   readonly message: string;
   /** Deletes the task once it has stopped, instead of keeping it as history. */
@@ -43,6 +46,8 @@ interface StopReason {
 export class ServiceDraft {
   readonly context: PlanContext;
   readonly planState: PlanState;
+  /** Describes the dependency that the current spec waits for, if any. */
+  unmetDependency: string | undefined;
   #service: ServiceRow;
   #specMatcher: SpecMatcher;
   #fitness: FitnessChecker;
@@ -65,7 +70,8 @@ export class ServiceDraft {
     this.planState = planState;
     this.#service = service;
     this.#serviceBefore = service;
-    this.#specMatcher = new SpecMatcher(service, planState.nodeLoads);
+    this.unmetDependency = context.findUnmetDependency(service);
+    this.#specMatcher = new SpecMatcher(service, this.findNode);
     this.#fitness = new FitnessChecker(service, planState.nodeLoads);
     this.#slots = new Map(tasks.slots);
     for (const key of tasks.dirty) {
@@ -138,9 +144,11 @@ export class ServiceDraft {
 
   changeService(changes: Partial<ServiceRow>): void {
     this.#service = { ...this.#service, ...changes };
-    this.#specMatcher = new SpecMatcher(this.#service, this.planState.nodeLoads);
+    this.#specMatcher = new SpecMatcher(this.#service, this.findNode);
     this.#fitness = new FitnessChecker(this.#service, this.planState.nodeLoads);
     this.planState.putService(this.#service.id, this.#service);
+    // New ports, a new job run and a rollback each change which tasks are current.
+    this.unmetDependency = this.context.findUnmetDependency(this.#service);
   }
 
   /** Adds a task as the newest in its slot, or replaces the task with the same ID. */
@@ -184,7 +192,7 @@ export class ServiceDraft {
 
   /** Returns the changes to write, each conditional on the version that was planned against. */
   changes(): readonly SwarmChange[] {
-    const changes: SwarmChange[] = [];
+    const changes: SwarmChange[] = [...this.planState.volumes.takeChanges()];
     if (this.#service !== this.#serviceBefore)
       changes.push({
         table: "services",
@@ -197,20 +205,4 @@ export class ServiceDraft {
       changes.push({ table: "tasks", seen: modifyIndex, delete: id });
     return changes;
   }
-}
-
-type Times = "createIndex" | "modifyIndex" | "createdAt" | "updatedAt";
-
-/** Strips the indexes and timestamps from a row, since the store sets them on write. */
-export function omitStoreMetadata<T extends { readonly [K in Times]: number }>(
-  row: T,
-): Omit<T, Times> {
-  const {
-    createIndex: _createIndex,
-    modifyIndex: _modifyIndex,
-    createdAt: _createdAt,
-    updatedAt: _updatedAt,
-    ...rest
-  } = row;
-  return rest;
 }

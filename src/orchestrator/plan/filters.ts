@@ -1,4 +1,12 @@
-import { CAPABILITY_TITLES, type Platform } from "../../model/index.ts";
+import {
+  CAPABILITY_TITLES,
+  matchesNodeSelectors,
+  type NodeRow,
+  normalizeArchitecture,
+  type Placement,
+  type Platform,
+} from "../../model/index.ts";
+import { satisfiesAffinity } from "./affinity.ts";
 import { findMissingCapability } from "./capabilities.ts";
 import { getFreeGenericResources } from "./generic-resources.ts";
 import type { Host } from "./node-loads.ts";
@@ -10,6 +18,8 @@ export type FilterName =
   | "resources"
   | "plugins"
   | "constraints"
+  | "node-selector"
+  | "affinity"
   | "platform"
   | "host-ports"
   | "max-replicas";
@@ -29,7 +39,7 @@ const nodes = (count: number): string => (count === 1 ? "1 node" : `${count} nod
 const FILTERS: readonly Filter[] = [
   {
     name: "ready",
-    passes: ({ available }) => available,
+    passes: ({ available, node }, { placement }) => available || acceptsTasks(node, placement),
     explain: (count) => `${nodes(count)} not available for new tasks`,
   },
   {
@@ -49,6 +59,16 @@ const FILTERS: readonly Filter[] = [
     explain: (count) => `scheduling constraints not satisfied on ${nodes(count)}`,
   },
   {
+    name: "node-selector",
+    passes: ({ node }, { placement }) => matchesNodeSelectors(placement, node),
+    explain: (count) => `node selector not matched on ${nodes(count)}`,
+  },
+  {
+    name: "affinity",
+    passes: ({ node }, { affinities }) => affinities.every((term) => satisfiesAffinity(node, term)),
+    explain: (count) => `affinity rules not satisfied on ${nodes(count)}`,
+  },
+  {
     name: "platform",
     passes: hasPlatform,
     explain: (count) => `unsupported platform on ${nodes(count)}`,
@@ -65,6 +85,12 @@ const FILTERS: readonly Filter[] = [
     explain: () => "max replicas per node limit exceed",
   },
 ];
+
+/** Reports whether the state and availability of a node allow a new task. */
+export function acceptsTasks({ status, spec }: NodeRow, placement: Placement | undefined): boolean {
+  const isAllowed = spec.Availability === "pause" && placement?.AllowPaused === true;
+  return status.state === "ready" && (spec.Availability === "active" || isAllowed);
+}
 
 /** Returns the first filter that excludes the node, or `undefined` if the task fits. */
 export function findFailingFilter(host: Host, needs: TaskRequirements): FilterName | undefined {
@@ -141,11 +167,6 @@ function hasPlugins({ node }: Host, { plugins }: TaskRequirements): boolean {
   });
 }
 
-const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
-  ["x86_64", "amd64"],
-  ["aarch64", "arm64"],
-]);
-
 function hasPlatform({ node }: Host, { platforms }: TaskRequirements): boolean {
   if (platforms.length === 0) return true;
   const own = node.description?.Platform;
@@ -154,10 +175,9 @@ function hasPlatform({ node }: Host, { platforms }: TaskRequirements): boolean {
   return platforms.some(
     ({ OS, Architecture }: Platform) =>
       same(OS, own?.OS) &&
-      same(normalizeArchitecture(Architecture), normalizeArchitecture(own?.Architecture)),
+      same(
+        normalizeArchitecture(Architecture ?? ""),
+        normalizeArchitecture(own?.Architecture ?? ""),
+      ),
   );
-}
-
-function normalizeArchitecture(architecture: string | undefined): string | undefined {
-  return ARCHITECTURES.get(architecture ?? "") ?? architecture;
 }

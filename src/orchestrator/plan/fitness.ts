@@ -2,6 +2,7 @@ import {
   CAPABILITY_TITLES,
   getDriverCapability,
   isOnLostEngine,
+  matchesNodeSelectors,
   type NodeRow,
   type ServiceRow,
   type TaskReasonBy,
@@ -93,6 +94,9 @@ export class FitnessChecker {
     if (node.spec.Availability === "drain") return DRAINED;
     const blocked = checkDriver(task, node);
     if (blocked !== undefined) return blocked;
+    // Node selectors matter only at placement, except that they define where a global service runs.
+    if (task.slot === 0 && !matchesNodeSelectors(this.#service.spec.TaskTemplate.Placement, node))
+      return MISPLACED;
     // Swarm never evicts tasks from a paused node.
     if (node.spec.Availability === "pause") return GOOD;
     if (this.#test(task)?.(node) === false) return MISPLACED;

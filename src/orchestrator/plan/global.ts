@@ -1,8 +1,11 @@
-import { compileConstraints } from "./constraint-match.ts";
+import type { NodeRow } from "../../model/index.ts";
+import { compilePlacement } from "./constraint-match.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { acceptsTasks } from "./filters.ts";
+import { isSlotOccupied } from "./identity.ts";
 import { addTask } from "./new-task.ts";
-import { getRelocationCause, isSlotExhausted } from "./restart.ts";
-import { shouldTaskRun } from "./states.ts";
+import { getRelocationCause } from "./restart.ts";
+import { isSlotExhausted, shouldTaskRun } from "./states.ts";
 
 /**
  * Maintains one task on each eligible node. Tasks on a down node are left unchanged, since they
@@ -17,12 +20,9 @@ export function planGlobal(draft: ServiceDraft): void {
         draft.stop(task, getRelocationCause(fitness));
     }
   }
-  const allows = compileConstraints(draft.service.spec.TaskTemplate.Placement?.Constraints);
-  for (const { node } of draft.planState.nodeLoads.hosts()) {
-    if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node))
-      continue;
+  for (const node of listEligibleNodes(draft)) {
     const slot = draft.slot(node.id);
-    if (slot.some(shouldTaskRun) || isSlotExhausted(slot)) continue;
+    if (slot.some(shouldTaskRun) || isSlotExhausted(slot) || isSlotOccupied(draft, slot)) continue;
     addTask(draft, {
       slot: 0,
       nodeId: node.id,
@@ -31,4 +31,14 @@ export function planGlobal(draft: ServiceDraft): void {
       message: "the service runs on every node",
     });
   }
+}
+
+/** Returns the nodes on which a global service or job should have a task. */
+export function listEligibleNodes({ service, planState }: ServiceDraft): readonly NodeRow[] {
+  const { Placement } = service.spec.TaskTemplate;
+  const allows = compilePlacement(Placement);
+  const nodes: NodeRow[] = [];
+  for (const { node } of planState.nodeLoads.hosts())
+    if (acceptsTasks(node, Placement) && allows(node)) nodes.push(node);
+  return nodes;
 }

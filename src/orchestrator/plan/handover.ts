@@ -1,19 +1,22 @@
-import type { TaskRow } from "../../model/index.ts";
+import { isTaskReady, type TaskRow } from "../../model/index.ts";
+import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { findFailingFilter } from "./filters.ts";
 import { MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { getAssumedRunningUntil } from "./liveness.ts";
+import { isHeld } from "./place.ts";
 import { splitByJobRun } from "./restart.ts";
 import { getSlotKey, type Slot } from "./service-tasks.ts";
 import { getTaskStateRank, hasEnded, isRunning, shouldTaskRun } from "./states.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
+import { getUpdateBudget, hasUpdateBudget } from "./update-config.ts";
 
 const PREPARED = getTaskStateRank("ready");
 
 /**
  * Hands each slot over from its older tasks to the newest. A task with desired state `running`
- * takes over once it runs. A task with desired state `ready` is prepared first and starts after the
- * old task has stopped, so nothing is stopped for a task that cannot be prepared.
+ * takes over once it is available. A task with desired state `ready` is prepared first and starts
+ * after the old task has stopped, so nothing is stopped for a task that cannot be prepared.
  */
 export function planHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots())
@@ -29,7 +32,7 @@ function handOver(draft: ServiceDraft, chain: Slot): void {
   );
   if (
     healthy !== undefined &&
-    !(isRunning(newest) && draft.isCurrent(newest)) &&
+    !(isTaskReady(newest) && draft.isCurrent(newest)) &&
     newest.reason?.by !== "rebalance"
   ) {
     return draft.stop(newest, {
@@ -70,16 +73,20 @@ function isPostponed(draft: ServiceDraft, task: TaskRow, newest: TaskRow): boole
  */
 function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow): boolean {
   const { status, desiredState, nodeId } = newest;
+  const fitness = draft.getFitness(task).kind;
+  const hasTakenOver = (): boolean =>
+    fitness === "lost" ? isRunning(newest) : checkAvailable(draft, newest);
+  // Only the update may spend its budget on stopping a task early.
+  if (hasUpdateBudget(draft.service.spec))
+    return hasTakenOver() || (fitness === "moving" && status.state === "pending");
   // Stopping the older task frees its addresses.
   if (status.state === "new")
     return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
   if (status.state !== "pending")
-    return desiredState === "ready"
-      ? getTaskStateRank(status.state) >= PREPARED
-      : status.state === "running";
+    return desiredState === "ready" ? getTaskStateRank(status.state) >= PREPARED : hasTakenOver();
   // The new task is not scheduled yet. A down node may return before it is.
-  const fitness = draft.getFitness(task).kind;
   if (fitness !== "good") return fitness === "moving";
+  if (isHeld(draft, newest)) return false;
   const { planState } = draft;
   planState.putTask(task.id, undefined);
   const host =
@@ -116,7 +123,10 @@ function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
   return held;
 }
 
-function isStopFirst({ service: { spec } }: ServiceDraft, task: TaskRow): boolean {
+function isStopFirst({ service }: ServiceDraft, task: TaskRow): boolean {
+  const { spec } = service;
+  // Within a budget, only a node's agent waits for its predecessor. See also identity.ts.
+  if (hasUpdateBudget(spec)) return task.slot === 0 && getUpdateBudget(service).MaxSurge === 0;
   const config = task.reason?.by === "rollback" ? spec.RollbackConfig : spec.UpdateConfig;
   return config?.Order !== "start-first";
 }
@@ -126,9 +136,11 @@ function isStopFirst({ service: { spec } }: ServiceDraft, task: TaskRow): boolea
  * can start now.
  */
 function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
+  if (hasUpdateBudget(draft.service.spec) && !isStopFirst(draft, task)) return 0;
   let until = 0;
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || hasEnded(other)) continue;
+    if (hasUpdateBudget(draft.service.spec) && shouldTaskRun(other)) continue;
     // Two active runs of a job do not block each other, because the overlap policy allowed both.
     if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
       continue;

@@ -1,8 +1,8 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { holdsIdentity } from "./identity.ts";
 import { MAX_TASK_HISTORY, ORPHAN_AFTER_MS } from "./limits.ts";
-import { isSlotExhausted } from "./restart.ts";
-import { getTaskStateRank, hasEnded, shouldTaskRun } from "./states.ts";
+import { getTaskStateRank, hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
 
 const ASSIGNED = getTaskStateRank("assigned");
 
@@ -14,6 +14,9 @@ export function reapTasks(draft: ServiceDraft): void {
   const { now } = draft.context;
   const limit = historyLimit(draft);
   const iteration = draft.service.job?.iteration;
+  // The owner of a job reports its tasks, and `MaxFailures` counts them.
+  const { Owner, Mode } = draft.service.spec;
+  const keepsRun = Owner !== undefined || Mode.ReplicatedJob?.MaxFailures !== undefined;
   for (const [, slot] of draft.openSlots()) {
     // Keep the last task of a slot that will not be restarted, because it records the reason.
     const last = isSlotExhausted(slot)
@@ -25,18 +28,15 @@ export function reapTasks(draft: ServiceDraft): void {
         ? slot.filter((task) => shouldTaskRun(task) && !hasEnded(task)).length
         : 0;
     for (const task of slot) {
-      const counts =
-        task.jobIteration !== undefined &&
-        task.jobIteration === iteration &&
-        task.status.state === "complete";
-      if (counts || task === last) continue;
+      const isOfRun = iteration !== undefined && task.jobIteration === iteration;
+      if ((isOfRun && task.status.state === "complete") || task === last) continue;
       if (shouldTaskRun(task) && !(hasEnded(task) && task.jobIteration !== iteration)) continue;
       if (!isFinal(draft, task, now)) continue;
       retained += 1;
       if (
         task.desiredState === "remove" ||
         getTaskStateRank(task.status.state) < ASSIGNED ||
-        retained > limit
+        retained > (isOfRun && keepsRun ? MAX_TASK_HISTORY : limit)
       )
         draft.delete(task);
     }
@@ -59,6 +59,7 @@ function historyLimit({ context: { taskHistory }, service }: ServiceDraft): numb
  */
 function isFinal(draft: ServiceDraft, task: TaskRow, now: number): boolean {
   if (hasEnded(task) || getTaskStateRank(task.status.state) < ASSIGNED) return true;
+  if (holdsIdentity(draft, task)) return false;
   const state = draft.getFitness(task);
   if (state.kind !== "lost") return false;
   const orphanAt = (task.reason?.at ?? now) + ORPHAN_AFTER_MS;

@@ -1,7 +1,7 @@
 export { allocateNetwork } from "./allocate-network.ts";
 export { type Constraint, parseConstraint } from "./constraint.ts";
 export { compileConstraints } from "./constraint-match.ts";
-export { omitStoreMetadata } from "./draft.ts";
+export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";
 export type { NetworkAllocator } from "./networks.ts";
 export { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
@@ -19,6 +19,7 @@ export { getJobSchedule } from "./schedule.ts";
 export { groupBySlot } from "./service-tasks.ts";
 export { haveSameWorkload } from "./spec-changes.ts";
 export { getTaskStateRank, hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+export { omitStoreMetadata } from "./store-metadata.ts";
 export { describeNode, findDataNode, isStateful, listLocalVolumes } from "./volumes.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPort } from "./why/port.ts";

@@ -1,13 +1,14 @@
 import type { TaskRow } from "../../model/index.ts";
-import { compileConstraints } from "./constraint-match.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { listEligibleNodes } from "./global.ts";
+import { isSlotOccupied } from "./identity.ts";
 import { MAX_NEW_TASKS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isUnplaced } from "./place.ts";
-import { getRelocationCause, isSlotExhausted } from "./restart.ts";
+import { getRelocationCause } from "./restart.ts";
 import { getJobSchedule } from "./schedule.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
-import { hasEnded, shouldTaskRun } from "./states.ts";
+import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
 
 /**
  * Runs a job's tasks to completion, once per run. A new run cancels the previous run's unfinished
@@ -54,7 +55,8 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
   const started = new Set<SlotKey>();
   let active = 0;
   for (const [key, slot] of draft.slots()) {
-    const state = getRunState(slot, iteration);
+    const own = getRunState(slot, iteration);
+    const state = own === "none" && isSlotOccupied(draft, slot) ? "active" : own;
     if (state !== "none") started.add(key);
     if (state === "active") active += 1;
   }
@@ -73,10 +75,8 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
 }
 
 function planGlobalJob(draft: ServiceDraft, iteration: number): void {
-  const allows = compileConstraints(draft.service.spec.TaskTemplate.Placement?.Constraints);
-  for (const { node } of draft.planState.nodeLoads.hosts()) {
-    if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node))
-      continue;
+  for (const node of listEligibleNodes(draft)) {
+    if (isSlotOccupied(draft, draft.slot(node.id))) continue;
     if (getRunState(draft.slot(node.id), iteration) !== "none") continue;
     addTask(draft, {
       slot: 0,

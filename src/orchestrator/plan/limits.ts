@@ -54,6 +54,8 @@ export const NODE_FAILURE_WINDOW_MS = 300_000;
  * in the next plan.
  */
 export const MAX_NEW_TASKS = 500;
+/** Maximum tasks per plan for which every node is evaluated again, as affinity rules require. */
+export const MAX_SINGLE_PLACEMENTS = 50;
 /**
  * Time after which the tasks of a down node are orphaned and their resources released. Matches
  * Swarm.

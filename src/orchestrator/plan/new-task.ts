@@ -1,5 +1,8 @@
 import type { TaskReasonBy, TaskRestarts, TaskRow, TaskState } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { isPlaced } from "./node-loads.ts";
+import { getSlotKey } from "./service-tasks.ts";
+import { isBelowPartition } from "./update-config.ts";
 
 interface NewTask {
   readonly slot: number;
@@ -13,13 +16,14 @@ interface NewTask {
   readonly message: string;
 }
 
-/** Adds a task with the service's current spec to a slot. */
+/** Adds a task to a slot, with the service's current spec unless the slot must keep its version. */
 export function addTask(
   draft: ServiceDraft,
   { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask,
 ): TaskRow {
   const { context, service } = draft;
   const { now, index } = context;
+  const retained = findRetainedVersion(draft, { slot, nodeId });
   const task: TaskRow = {
     id: context.newId(),
     createIndex: 0,
@@ -29,10 +33,10 @@ export function addTask(
     serviceId: service.id,
     slot,
     nodeId,
-    spec: service.spec.TaskTemplate,
+    spec: retained?.spec ?? service.spec.TaskTemplate,
     serviceName: service.spec.Name,
     serviceLabels: service.spec.Labels,
-    specIndex: service.specIndex,
+    specIndex: retained?.specIndex ?? service.specIndex,
     desiredState:
       desiredState === "running" && service.job !== undefined ? "complete" : desiredState,
     status: {
@@ -46,7 +50,7 @@ export function addTask(
       ports: [],
     },
     networks: [],
-    ports: service.endpoint.ports,
+    ports: retained?.ports ?? service.endpoint.ports,
     genericResources: [],
     jobIteration: service.job?.iteration,
     notBefore,
@@ -55,4 +59,29 @@ export function addTask(
   };
   draft.put(task);
   return task;
+}
+
+/** Reports whether the successor of a task gets the same version. */
+export function keepsVersion(draft: ServiceDraft, task: TaskRow): boolean {
+  return draft.isCurrent(task) || findRetainedVersion(draft, task) !== undefined;
+}
+
+/**
+ * Returns the outdated task whose spec a slot must keep, because the slot is below the partition or
+ * the current spec still waits for a dependency.
+ */
+function findRetainedVersion(
+  draft: ServiceDraft,
+  position: Pick<TaskRow, "slot" | "nodeId">,
+): TaskRow | undefined {
+  if (draft.service.job !== undefined) return undefined;
+  const isPartitioned = position.slot !== 0 && isBelowPartition(draft.service, position);
+  if (!isPartitioned && draft.unmetDependency === undefined) return undefined;
+  const slot = draft.slot(getSlotKey(position));
+  const previous = isPartitioned ? (slot[0] ?? draft.slot(1)[0]) : slot.find(isPlaced);
+  if (previous === undefined || draft.isCurrent(previous)) return undefined;
+  // A slot that was scaled away or suspended serves nothing, so it waits for the new version.
+  return isPartitioned || previous.reason?.kind !== "stopped" || previous.reason.by !== "scale"
+    ? previous
+    : undefined;
 }

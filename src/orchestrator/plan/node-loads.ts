@@ -1,6 +1,10 @@
 import type { GenericResource, NodeRow, TaskRow } from "../../model/index.ts";
-import { getPublishedPortKey } from "./published-ports.ts";
+import { AffinityIndex } from "./affinity.ts";
+import { listHostPortClaims } from "./published-ports.ts";
 import { getTaskStateRank, shouldTaskRun } from "./states.ts";
+
+/** Returns a node's row, or `undefined` if the node was removed. */
+export type NodeLookup = (nodeId: string) => NodeRow | undefined;
 
 /** A node and the resources that its tasks use. */
 export interface Host {
@@ -24,7 +28,7 @@ export interface Host {
   /** Reserved generic resources: amounts by kind, and named resources as `kind=value`. */
   readonly generic: ReadonlyMap<string, number>;
   readonly named: ReadonlySet<string>;
-  /** Host-mode ports in use, such as `8080/tcp`. */
+  /** Host-mode ports in use, as the keys of `listHostPortClaims`. */
   readonly ports: ReadonlyMap<string, number>;
 }
 
@@ -77,7 +81,8 @@ class CountedHost implements Host {
     this.memoryBytes += sign * (reserved?.MemoryBytes ?? 0);
     for (const resource of task.genericResources) this.#addGeneric(resource, sign);
     for (const port of task.ports)
-      if (port.PublishMode === "host") addTo(this.ports, getPublishedPortKey(port), sign);
+      if (port.PublishMode === "host")
+        for (const key of listHostPortClaims(port)) addTo(this.ports, key, sign);
   }
 
   /** Updates the row of a task whose resource usage is unchanged. */
@@ -99,6 +104,7 @@ class CountedHost implements Host {
 
 /** Tracks the load on every node, updated incrementally as tasks change. */
 export class NodeLoads {
+  readonly affinities = new AffinityIndex((id) => this.#hosts.get(id)?.node);
   readonly #hosts = new Map<string, CountedHost>();
   readonly #counts: ServiceCounts = new Map();
   #ready = 0;
@@ -147,8 +153,14 @@ export class NodeLoads {
       this.#hosts.get(after.nodeId)?.replace(after);
       return;
     }
-    if (before !== undefined && isPlaced(before)) this.#hosts.get(before.nodeId)?.add(before, -1);
-    if (after !== undefined && isPlaced(after)) this.#hosts.get(after.nodeId)?.add(after, 1);
+    if (before !== undefined && isPlaced(before)) this.#add(before, -1);
+    if (after !== undefined && isPlaced(after)) this.#add(after, 1);
+  }
+
+  #add(task: TaskRow, sign: 1 | -1): void {
+    const host = this.#hosts.get(task.nodeId);
+    host?.add(task, sign);
+    if (host !== undefined || sign < 0) this.affinities.add(task, sign);
   }
 }
 

@@ -1,11 +1,11 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import type { NodeRow, SwarmChange, SwarmSpec } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { omitStoreMetadata } from "./draft.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MISSED_HEARTBEATS } from "./limits.ts";
 import { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
 import { hasEnded, nanosToMs } from "./states.ts";
+import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** An agent's state in the gossip pool. */
 export interface AgentView {

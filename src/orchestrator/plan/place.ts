@@ -1,4 +1,5 @@
-import type { NodeRow, TaskRow } from "../../model/index.ts";
+import { BugError } from "../../lib/util/assert.ts";
+import { listPersistentVolumes, type NodeRow, type TaskRow } from "../../model/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
@@ -10,11 +11,25 @@ import {
   formatUnschedulableError,
 } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
+import { MAX_SINGLE_PLACEMENTS } from "./limits.ts";
 import type { Host } from "./node-loads.ts";
 import { hasEnded, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
 import { getTaskRequirements, type TaskRequirements } from "./task-requirements.ts";
-import { type DataNode, findDataHost, getTaskDataNode, listLocalVolumes } from "./volumes.ts";
+import {
+  type DataNode,
+  describeSplitVolumes,
+  isSameMachine,
+  resolveVolumeClaims,
+} from "./volume-objects.ts";
+import {
+  describeNode,
+  findDataHost,
+  getTaskDataNode,
+  hasPersistentVolumes,
+  isStateful,
+  listLocalVolumes,
+} from "./volumes.ts";
 
 /** Assigns a node to each unscheduled task. Tasks with the same spec are scheduled as a group. */
 export function placeTasks(draft: ServiceDraft): void {
@@ -22,12 +37,66 @@ export function placeTasks(draft: ServiceDraft): void {
   for (const [, tasks] of draft.openSlots()) {
     for (const task of tasks) {
       if (!isUnplaced(task)) continue;
+      if (awaitsDependency(draft, task)) {
+        markPending(draft, task, {}, draft.unmetDependency ?? "");
+        continue;
+      }
       const group = groups.get(task.specIndex);
       if (group === undefined) groups.set(task.specIndex, [task]);
       else group.push(task);
     }
   }
-  for (const group of groups.values()) placeGroup(draft, group);
+  for (const group of groups.values()) {
+    if (group.some(affectsNextPlacement)) placeOneByOne(draft, group);
+    else placeGroup(draft, group);
+  }
+}
+
+/** Reports whether placing a task changes which nodes suit the other tasks of its service. */
+function affectsNextPlacement({ spec }: TaskRow): boolean {
+  return spec.Placement?.Affinities !== undefined || hasPersistentVolumes(spec);
+}
+
+function placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): void {
+  let placed = 0;
+  for (const [position, task] of group.entries()) {
+    if (placed === MAX_SINGLE_PLACEMENTS) return draft.scheduleReplan(draft.context.now);
+    placeGroup(draft, [task]);
+    if (!isUnplaced(draft.task(task) ?? task)) placed += 1;
+    // Without volumes or a node of their own, the remaining tasks fail for the same reason.
+    else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
+      return placeGroup(draft, group.slice(position + 1));
+  }
+}
+
+function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
+  return draft.unmetDependency !== undefined && draft.isCurrent(task);
+}
+
+/** Reports whether a pending task waits for something that stopping another task cannot provide. */
+export function isHeld(draft: ServiceDraft, task: TaskRow): boolean {
+  return awaitsDependency(draft, task) || "error" in findRequiredNode(draft, task);
+}
+
+/** Returns the node that holds a task's volumes, if any, or the reason why no node can run it. */
+function findRequiredNode(
+  draft: ServiceDraft,
+  task: TaskRow,
+): { readonly dataNode: DataNode | undefined } | { readonly error: string } {
+  const own =
+    task.nodeId === ""
+      ? getTaskDataNode(draft, task)
+      : describeNode(task.nodeId, draft.findNode(task.nodeId));
+  const claims = resolveVolumeClaims(task, draft.planState.volumes.find);
+  if ("error" in claims) return claims;
+  if (own === undefined || claims.dataNode === undefined || isSameMachine(own, claims.dataNode))
+    return { dataNode: own ?? claims.dataNode };
+  return {
+    error:
+      task.nodeId === ""
+        ? describeSplitVolumes(own, claims.dataNode)
+        : `its volumes are on node ${claims.dataNode.hostname}`,
+  };
 }
 
 export function isUnplaced(task: TaskRow): boolean {
@@ -49,8 +118,13 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
   // Global tasks already have a node, so only check that they fit.
   const free: TaskRow[] = [];
   for (const task of tasks) {
+    const required = findRequiredNode(draft, task);
+    if ("error" in required) {
+      markPending(draft, task, {}, required.error);
+      continue;
+    }
     if (task.nodeId === "") {
-      const dataNode = getTaskDataNode(draft, task);
+      const { dataNode } = required;
       if (dataNode === undefined) free.push(task);
       else placeBound(draft, task, dataNode, needs);
       continue;
@@ -82,7 +156,7 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
   if (failed.length > 0) markUnschedulable(draft, failed, needs);
 }
 
-/** Assigns a task to the node that holds its slot's data, or leaves it pending. */
+/** Assigns a task to the node that holds its data, or leaves it pending. */
 function placeBound(
   draft: ServiceDraft,
   task: TaskRow,
@@ -93,7 +167,10 @@ function placeBound(
   const excluded = countExcluded(host === undefined ? [] : [host], needs);
   if (host !== undefined && Object.keys(excluded).length === 0)
     return assign(draft, task, { host, needs, candidates: 1 });
-  const volumes = listLocalVolumes(task.spec);
+  const volumes = [
+    ...listLocalVolumes(task.spec),
+    ...listPersistentVolumes(task).map(({ volumeName }) => volumeName),
+  ];
   const subject =
     volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
   const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
@@ -158,6 +235,7 @@ function assign(
   const cause = task.reason ?? { by: "scheduler", message: "" };
   draft.put({
     ...task,
+    ...(hasPersistentVolumes(task.spec) && { volumes: bindVolumes(draft, task, host.node) }),
     nodeId: host.node.id,
     genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
     status: {
@@ -168,6 +246,20 @@ function assign(
       error: "",
     },
     reason: { kind: "placed", at: now, index, by: cause.by, message: cause.message, candidates },
+  });
+}
+
+/** Binds a task's volume objects to its node, and returns their IDs for the task's row. */
+function bindVolumes(
+  { planState, context }: ServiceDraft,
+  task: TaskRow,
+  node: NodeRow,
+): NonNullable<TaskRow["volumes"]> {
+  const claims = resolveVolumeClaims(task, planState.volumes.find);
+  if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error}`);
+  return claims.volumes.map(({ name, row }) => {
+    planState.volumes.bind(row, describeNode(node.id, node), context.index);
+    return { name, volumeId: row.id };
   });
 }
 

@@ -8,6 +8,7 @@ import { NetworkAllocator } from "./networks.ts";
 import { NodeLoads } from "./node-loads.ts";
 import { PublishedPorts } from "./published-ports.ts";
 import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { VolumeRegistry } from "./volume-objects.ts";
 
 /**
  * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the
@@ -17,6 +18,7 @@ export class PlanState {
   readonly nodeLoads = new NodeLoads();
   readonly networks = new NetworkAllocator();
   readonly ports = new PublishedPorts();
+  readonly volumes = new VolumeRegistry();
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();

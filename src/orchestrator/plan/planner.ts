@@ -1,9 +1,20 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree } from "../../lib/util/cow-tree.ts";
-import type { NetworkRow, NodeRow, ServiceRow, SwarmChange, TaskRow } from "../../model/index.ts";
+import type {
+  NetworkRow,
+  NodeRow,
+  ServiceRow,
+  SwarmChange,
+  TaskRow,
+  VolumeRow,
+} from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
+import { isSelectable } from "./affinity.ts";
 import { allocateNetwork } from "./allocate-network.ts";
-import { omitStoreMetadata, type PlanContext, ServiceDraft } from "./draft.ts";
+import { findUnmetDependency } from "./dependencies.ts";
+import { type PlanContext, ServiceDraft } from "./draft.ts";
+import { isEvicted } from "./eviction.ts";
+import { countContainerRestarts } from "./job-failures.ts";
 import { REBALANCE_LABEL } from "./labels.ts";
 import {
   DEFAULT_TASK_HISTORY,
@@ -11,6 +22,7 @@ import {
   MAX_LOST_SHUTDOWN_DELAY_MS,
 } from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
+import { isPlaced } from "./node-loads.ts";
 import { isUnplaced } from "./place.ts";
 import { PlanQueue } from "./plan-queue.ts";
 import { PlanState } from "./plan-state.ts";
@@ -18,7 +30,9 @@ import { planRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
 import { getSlotKey, ServiceTasks } from "./service-tasks.ts";
 import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
-import { requiresLocalVolumeNode } from "./volumes.ts";
+import { omitStoreMetadata } from "./store-metadata.ts";
+import { isUpdating } from "./update-status.ts";
+import { mayHaveMounts, requiresLocalVolumeNode } from "./volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
 
@@ -32,11 +46,15 @@ export class Planner {
   readonly #queue = new PlanQueue();
   /** Services with unschedulable tasks. */
   readonly #waiting = new Set<string>();
+  /** The subset of `#waiting` with affinity rules, which the placement of any task may satisfy. */
+  readonly #awaitingNeighbor = new Set<string>();
+  /** Services with an unmet dependency. */
+  readonly #dependents = new Set<string>();
   /** Global services and global jobs. */
   readonly #global = new Set<string>();
   /** Services that are rebalanced when nodes change. */
   readonly #balanced = new Set<string>();
-  /** Services that must be replanned when one of their tasks starts running. */
+  /** Services that must be replanned when one of their tasks starts running or becomes ready. */
   readonly #awaitingStart = new Set<string>();
   /**
    * The subset of `#awaitingStart` that is waiting only for replacements of tasks on lost nodes.
@@ -70,6 +88,16 @@ export class Planner {
   *applyView(view: SwarmView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
+    /** Services whose dependents may be able to proceed. */
+    const changed = new Set<string>();
+    for (const { key, after } of diffTrees(
+      before?.volumes ?? new CowTree<VolumeRow>().freeze(),
+      view.volumes,
+    )) {
+      this.#planState.volumes.put(key, after);
+      for (const id of this.#waiting) this.#queue.add(id);
+      yield;
+    }
     for (const { key, after } of diffTrees(
       before?.networks ?? new CowTree<NetworkRow>().freeze(),
       view.networks,
@@ -90,7 +118,8 @@ export class Planner {
         this.#queue.add(task.serviceId);
       }
       for (const id of this.#waiting) this.#queue.add(id);
-      for (const id of [...this.#global, ...this.#balanced]) this.#queue.add(id);
+      for (const id of [...this.#global, ...this.#balanced, ...this.#dependents])
+        this.#queue.add(id);
       yield;
     }
     for (const { key, after } of diffTrees(
@@ -98,6 +127,8 @@ export class Planner {
       view.services,
     )) {
       this.#queue.add(key);
+      // Dependencies refer to names, which a new, renamed or removed service changes.
+      for (const id of this.#dependents) this.#queue.add(id);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
       if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined)
@@ -113,14 +144,31 @@ export class Planner {
     )) {
       this.#planState.putTask(key, after);
       this.#indexTask(old, after);
-      // Only plans create and delete tasks, so that needs no replan. However, a new leader may find
-      // tasks of a deleted service.
+      // Only plans create tasks, so that needs no replan. However, a new leader may find tasks of a
+      // deleted service.
       if (before === undefined && after !== undefined) this.#queue.add(after.serviceId);
       else if (old !== undefined && after !== undefined && this.#requiresReplan(old, after))
         this.#queue.add(after.serviceId);
-      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after)))
+      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after))) {
         for (const id of this.#waiting) this.#queue.add(id);
+        // A user may delete a task that cannot be stopped.
+        if (after === undefined && isPlaced(old)) this.#queue.add(old.serviceId);
+      }
+      if (after !== undefined) {
+        if (this.#dependents.size > 0) changed.add(after.serviceId);
+        if (isSelectable(after.spec) && isPlaced(after) && (old === undefined || !isPlaced(old)))
+          for (const id of this.#awaitingNeighbor) this.#queue.add(id);
+      }
       yield;
+    }
+    if (changed.size > 0) this.#queueDependents(view, changed);
+  }
+
+  #queueDependents(view: SwarmView, changed: ReadonlySet<string>): void {
+    for (const id of this.#dependents) {
+      const { DependsOn = [] } = view.services.get(id)?.spec ?? {};
+      if (DependsOn.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
+        this.#queue.add(id);
     }
   }
 
@@ -130,7 +178,9 @@ export class Planner {
    * Otherwise every starting task would trigger a replan.
    */
   #requiresReplan(before: TaskRow, after: TaskRow): boolean {
-    if (before.status.state === after.status.state) return false;
+    if (isEvicted(after) && !isEvicted(before)) return true;
+    if (!hasProgressed(before, after)) return false;
+    if (before.status.state === after.status.state) return this.#awaitingStart.has(after.serviceId);
     if (hasEnded(after) || (after.desiredState === "ready" && after.status.state === "ready"))
       return true;
     if (isRunning(after) && this.#needsBinding(after)) return true;
@@ -141,7 +191,7 @@ export class Planner {
   }
 
   #needsBinding(task: TaskRow): boolean {
-    if (task.spec.ContainerSpec?.Mounts === undefined) return false;
+    if (!mayHaveMounts(task.spec)) return false;
     const service = this.#view?.services.get(task.serviceId);
     return (
       service !== undefined &&
@@ -204,6 +254,8 @@ export class Planner {
     if (service === undefined) {
       this.#queue.addAt(id, Number.POSITIVE_INFINITY);
       this.#waiting.delete(id);
+      this.#awaitingNeighbor.delete(id);
+      this.#dependents.delete(id);
       this.#awaitingStart.delete(id);
       this.#awaitingFailover.delete(id);
       return planRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
@@ -211,7 +263,13 @@ export class Planner {
     const taskHistory =
       view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY;
     const draft = new ServiceDraft(
-      { now, index: view.index, taskHistory, ...this.#options },
+      {
+        now,
+        index: view.index,
+        taskHistory,
+        findUnmetDependency: (row) => findUnmetDependency(view, row, tasks.slots.values()),
+        ...this.#options,
+      },
       this.#planState,
       service,
       tasks,
@@ -228,12 +286,19 @@ export class Planner {
     const handovers = slots
       .map((slot) => slot.filter(shouldTaskRun))
       .filter(({ length }) => length > 1);
-    const isChanging = isUpdating(service) || isBalanced(service);
+    const isChanging = isUpdating(service) || isBalanced(service) || followsTasks(service);
     setMembership(
       this.#waiting,
       service.id,
       slots.some((slot) => slot.some(isUnplaced)),
     );
+    const hasAffinities = service.spec.TaskTemplate.Placement?.Affinities !== undefined;
+    setMembership(
+      this.#awaitingNeighbor,
+      service.id,
+      hasAffinities && this.#waiting.has(service.id),
+    );
+    setMembership(this.#dependents, service.id, draft.unmetDependency !== undefined);
     setMembership(this.#awaitingStart, service.id, isChanging || handovers.length > 0);
     setMembership(
       this.#awaitingFailover,
@@ -252,6 +317,8 @@ export class Planner {
       if (change.table === "networks") {
         this.#newNetworks = true;
         this.#planState.networks.put(id, this.#view?.networks.get(id));
+      } else if (change.table === "volumes") {
+        this.#planState.volumes.put(id, this.#view?.volumes.get(id));
       } else if (change.table === "services") {
         this.#queue.add(id);
         this.#planState.putService(id, this.#view?.services.get(id));
@@ -270,8 +337,18 @@ function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {
   return rebalanceAt !== undefined || spec.Labels[REBALANCE_LABEL] === "auto";
 }
 
-function isUpdating({ updateStatus }: ServiceRow): boolean {
-  return updateStatus?.state === "updating" || updateStatus?.state === "rollback_started";
+/** Reports whether a service depends on the readiness or restarts of its tasks at all times. */
+function followsTasks({ spec }: ServiceRow): boolean {
+  return spec.Identity === "ordered" || spec.Mode.ReplicatedJob?.MaxFailures !== undefined;
+}
+
+/** Reports whether a task's state, readiness or restart count has changed. */
+function hasProgressed(before: TaskRow, after: TaskRow): boolean {
+  return (
+    before.status.state !== after.status.state ||
+    before.status.ready !== after.status.ready ||
+    countContainerRestarts(before) !== countContainerRestarts(after)
+  );
 }
 
 function setMembership(ids: Set<string>, id: string, belongs: boolean): void {

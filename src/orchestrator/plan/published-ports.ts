@@ -6,6 +6,22 @@ export function getPublishedPortKey({ PublishedPort = 0, Protocol = "tcp" }: Por
   return `${PublishedPort}/${Protocol}`;
 }
 
+/** Returns the keys that a host-mode port occupies on its node. */
+export function listHostPortClaims(port: PortConfig): readonly string[] {
+  const key = getPublishedPortKey(port);
+  return [key, `${getListenAddress(port)}:${key}`];
+}
+
+/** Returns the keys that must be unoccupied for a host-mode port to be free. */
+export function listHostPortConflicts(port: PortConfig): readonly string[] {
+  const [key, address] = [getPublishedPortKey(port), getListenAddress(port)];
+  return address === "*" ? [key] : [`${address}:${key}`, `*:${key}`];
+}
+
+function getListenAddress({ HostIp = "" }: PortConfig): string {
+  return ["", "0.0.0.0", "::"].includes(HostIp) ? "*" : HostIp.toLowerCase();
+}
+
 /** Tracks which service owns each ingress port, including plans that are not written yet. */
 export class PublishedPorts {
   readonly #owners = new Map<string, string>();

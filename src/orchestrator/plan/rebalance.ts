@@ -1,9 +1,11 @@
+import { isTaskReady } from "../../model/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getNormalizedLabel, REBALANCE_LABEL } from "./labels.ts";
 import { DEFAULT_MONITOR_MS, FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import { nanosToMs, shouldTaskRun } from "./states.ts";
+import { isUpdating } from "./update-status.ts";
 
 /**
  * Moves tasks to less loaded nodes one at a time, on request or if the service enables automatic
@@ -14,8 +16,7 @@ export function planRebalancing(draft: ServiceDraft): void {
   const { service, planState, context } = draft;
   const requested = service.rebalanceAt !== undefined;
   if (!requested && getNormalizedLabel(service.spec, REBALANCE_LABEL) !== "auto") return;
-  const state = service.updateStatus?.state;
-  if (state === "updating" || state === "rollback_started") return;
+  if (isUpdating(service)) return;
   const stableAt = getUnmovableReason(service) === undefined ? getStableTime(draft) : context.now;
   // An unstable service is replanned when its tasks change.
   if (stableAt === undefined) return;
@@ -36,7 +37,7 @@ export function planRebalancing(draft: ServiceDraft): void {
 
 /**
  * Returns the time from which all tasks have been stable long enough for a move, or `undefined` if
- * some are not running.
+ * some are not ready.
  */
 function getStableTime(draft: ServiceDraft): number | undefined {
   const { UpdateConfig } = draft.service.spec;
@@ -48,7 +49,7 @@ function getStableTime(draft: ServiceDraft): number | undefined {
     const [task] = wanted;
     if (
       task !== undefined &&
-      (wanted.length > 1 || !isRunning(task) || draft.getFitness(task).kind !== "good")
+      (wanted.length > 1 || !isTaskReady(task) || draft.getFitness(task).kind !== "good")
     )
       return undefined;
     if (task?.reason?.by === "rebalance")

@@ -1,7 +1,8 @@
 import type { SwarmChange, TaskRow } from "../../model/index.ts";
-import { omitStoreMetadata, type PlanContext } from "./draft.ts";
+import type { PlanContext } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getTaskStateRank, hasEnded } from "./states.ts";
+import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** Stops the tasks of a removed service and deletes those that have ended. */
 export function planRemoval(

@@ -1,14 +1,17 @@
+import { isTaskReady } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { isEvicted } from "./eviction.ts";
+import { planIdentitySlots } from "./identity.ts";
 import { MAX_NEW_TASKS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isSlotExhausted } from "./restart.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
-import { isRunning, shouldTaskRun } from "./states.ts";
+import { isRunning, isSlotExhausted, shouldTaskRun } from "./states.ts";
 import { isStateful } from "./volumes.ts";
 
 /** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
 export function planReplicas(draft: ServiceDraft): void {
   const replicas = draft.service.spec.Mode.Replicated?.Replicas ?? 1;
+  if (draft.service.spec.Identity !== undefined) return planIdentitySlots(draft, replicas);
   const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean =>
     slot.some(shouldTaskRun) || isSlotExhausted(slot);
   if (draft.settled + draft.openSlots().filter(isUsed).length === replicas) return;
@@ -27,22 +30,26 @@ export function planReplicas(draft: ServiceDraft): void {
   }
 }
 
-/** Returns the lowest free slot numbers, preferring slots that already have data on a node. */
+/** Returns the lowest free slot numbers, preferring those of evicted tasks and those with data. */
 function chooseFreeSlots(
-  { service }: ServiceDraft,
+  draft: ServiceDraft,
   taken: ReadonlySet<SlotKey>,
   count: number,
 ): readonly number[] {
-  const withData = Object.keys(service.volumeBindings ?? {}).map(Number);
-  const chosen = new Set(withData.filter((slot) => !taken.has(slot)).slice(0, count));
+  const evicted = draft
+    .openSlots()
+    .flatMap(([key, [newest]]) => (newest !== undefined && isEvicted(newest) ? [Number(key)] : []));
+  const withData = Object.keys(draft.service.volumeBindings ?? {}).map(Number);
+  const preferred = [...new Set([...evicted, ...withData])];
+  const chosen = new Set(preferred.filter((slot) => !taken.has(slot)).slice(0, count));
   for (let slot = 1; chosen.size < count; slot++) if (!taken.has(slot)) chosen.add(slot);
   return [...chosen];
 }
 
 /**
- * Removes surplus slots: first those without a running task, then those on the nodes with the most
- * tasks of the service. A stateful service always loses its highest-numbered slots, so that it is
- * predictable which data remains.
+ * Removes surplus slots: first those without a running task, then those without a ready one, then
+ * those on the nodes with the most tasks of the service. A stateful service always loses its
+ * highest-numbered slots, so that it is predictable which data remains.
  */
 function removeSurplus(
   draft: ServiceDraft,
@@ -55,19 +62,16 @@ function removeSurplus(
       task === undefined
         ? 0
         : (draft.planState.nodeLoads.host(task.nodeId)?.countTasks(task.serviceId) ?? 0);
-    return {
-      slot,
-      number: Number(key),
-      idle: slot.some(
-        (other) =>
-          shouldTaskRun(other) && isRunning(other) && draft.getFitness(other).kind !== "lost",
-      )
-        ? 0
-        : 1,
-      load,
-    };
+    const running = slot.filter(
+      (other) =>
+        shouldTaskRun(other) && isRunning(other) && draft.getFitness(other).kind !== "lost",
+    );
+    const idle = Number(running.length === 0) + Number(!running.some(isTaskReady));
+    return { slot, number: Number(key), idle, load };
   });
-  const byNumberOnly = isStateful(draft.service);
+  const { Volumes = [] } = draft.service.spec.TaskTemplate;
+  const byNumberOnly =
+    isStateful(draft.service) || Volumes.some(({ Persistent }) => Persistent?.PerSlot === true);
   ranked.sort(
     (a, b) => (byNumberOnly ? 0 : b.idle - a.idle || b.load - a.load) || b.number - a.number,
   );

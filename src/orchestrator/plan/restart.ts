@@ -1,11 +1,13 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import type { PlacementFitness } from "./fitness.ts";
+import { awaitsLowerSlot, holdsIdentity } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
-import { addTask } from "./new-task.ts";
+import { addTask, keepsVersion } from "./new-task.ts";
 import { buildRestartHistory, getRestartDelayMs, mayRestart } from "./restart-policy.ts";
 import type { Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { hasUpdateBudget } from "./update-config.ts";
 import { requiresLocalVolumeNode } from "./volumes.ts";
 
 /**
@@ -58,6 +60,7 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
       by: "policy",
       message: `${ended}; the restart policy allows no other task`,
     });
+  if (awaitsLowerSlot(draft, task.slot)) return;
   const delayMs = getRestartDelayMs(task);
   draft.stop(task, { by: "restart", message: ended });
   addTask(draft, {
@@ -65,7 +68,7 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
     nodeId: task.slot === 0 ? task.nodeId : "",
     desiredState: "ready",
     notBefore: delayMs > 0 ? now + delayMs : undefined,
-    restarts: draft.isCurrent(task) ? buildRestartHistory(task, draft.service, now) : undefined,
+    restarts: keepsVersion(draft, task) ? buildRestartHistory(task, draft.service, now) : undefined,
     by: "restart",
     message: `follows task ${task.id}, ${ended}`,
   });
@@ -78,12 +81,14 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
  */
 function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitness): void {
   if (fitness.kind === "good") return;
+  // The task may still be running, so its slot waits until the node returns or is removed.
+  if (fitness.kind === "lost" && holdsIdentity(draft, task)) return;
   const { by, message } = getRelocationCause(fitness);
   // A task with local volumes cannot run elsewhere, so it is left running in case its node returns.
   const awaitsNode =
     fitness.kind === "lost" &&
     draft.findNode(task.nodeId) !== undefined &&
-    requiresLocalVolumeNode(draft.service, task);
+    (task.volumes !== undefined || requiresLocalVolumeNode(draft.service, task));
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
   if (by !== "scheduler" && !mayRestart(task, draft.context.now)) {
@@ -94,15 +99,18 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitn
       });
     return;
   }
+  const { spec } = draft.service;
+  // The slot is filled again once the task has ended.
+  if (spec.Identity !== undefined) return draft.stop(task, { by, message });
   if (fitness.kind === "lost" && !draft.planState.canRecover)
     return draft.scheduleReplan(draft.context.now + FAILOVER_RECHECK_DELAY_MS);
   if (!isRunning(task) || (fitness.kind === "lost" && fitness.gone && !awaitsNode))
     draft.stop(task, { by, message });
-  const startFirst = draft.service.spec.UpdateConfig?.Order === "start-first";
+  const startFirst = hasUpdateBudget(spec) || spec.UpdateConfig?.Order === "start-first";
   addTask(draft, {
     slot: task.slot,
     desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",
-    restarts: draft.isCurrent(task) ? task.restarts : undefined,
+    restarts: keepsVersion(draft, task) ? task.restarts : undefined,
     by,
     message: `follows task ${task.id}: ${message}`,
   });
@@ -116,13 +124,4 @@ export function getRelocationCause(
     by: "node-down",
     message: fitness.message ?? (fitness.gone ? "node has left the cluster" : "node is down"),
   };
-}
-
-/**
- * Returns whether the restart policy has given up on a slot. Such a slot counts as filled until the
- * spec changes.
- */
-export function isSlotExhausted(slot: Slot): boolean {
-  const last = slot.find(({ desiredState }) => desiredState !== "remove");
-  return last !== undefined && !shouldTaskRun(last) && last.reason?.by === "policy";
 }

@@ -230,6 +230,7 @@ function isHealthy(
   return current.some((task) => {
     const { state, startedAt, at: changedAt } = task.status;
     if (task.jobIteration !== undefined && state === "complete") return true;
+    if (task.status.ready === false && task.status.readyChangedAt === undefined) return false;
     return startedAt !== undefined && (isRunning(task) ? at : changedAt) - startedAt >= monitorMs;
   });
 }

@@ -1,8 +1,11 @@
+import { planBudgetUpdate, stopForRecreate } from "./budget-update.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { planEndpoint } from "./endpoint.ts";
 import { planGlobal } from "./global.ts";
 import { planHandover } from "./handover.ts";
 import { reapTasks } from "./history.ts";
+import { stopSlots } from "./identity.ts";
+import { enforceFailureLimit } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
 import { placeTasks } from "./place.ts";
 import { planRebalancing } from "./rebalance.ts";
@@ -10,26 +13,43 @@ import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planSchedule } from "./schedule.ts";
 import { planUpdate } from "./update.ts";
+import { hasUpdateBudget } from "./update-config.ts";
 import { recordVolumeBindings } from "./volumes.ts";
 
 /** Reconciles one service's tasks with its spec, as far as is currently possible. */
 export function planService(draft: ServiceDraft): void {
-  const { Mode } = draft.service.spec;
+  const { Mode, Suspended } = draft.service.spec;
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
   const hasNewBindings = recordVolumeBindings(draft);
   planEndpoint(draft);
-  if (isJob) planSchedule(draft);
-  planRestarts(draft);
-  if (isJob) planJob(draft);
-  else {
-    if (Mode.Global === undefined) planReplicas(draft);
-    else planGlobal(draft);
-    planUpdate(draft);
-    planRebalancing(draft);
+  if (Suspended === true)
+    stopSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
+  else if (isJob) planJobTasks(draft);
+  else planServiceTasks(draft);
+  if (Suspended !== true) {
+    placeTasks(draft);
+    planHandover(draft);
   }
-  placeTasks(draft);
-  planHandover(draft);
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
   // bindings must be derived from those tasks again.
   if (!hasNewBindings) reapTasks(draft);
+}
+
+function planJobTasks(draft: ServiceDraft): void {
+  planSchedule(draft);
+  if (enforceFailureLimit(draft)) return;
+  planRestarts(draft);
+  planJob(draft);
+}
+
+function planServiceTasks(draft: ServiceDraft): void {
+  if (stopForRecreate(draft)) return;
+  const { spec } = draft.service;
+  planRestarts(draft);
+  if (spec.Mode.Global === undefined) planReplicas(draft);
+  else planGlobal(draft);
+  if (draft.unmetDependency !== undefined) return;
+  if (hasUpdateBudget(spec)) planBudgetUpdate(draft);
+  else planUpdate(draft);
+  planRebalancing(draft);
 }

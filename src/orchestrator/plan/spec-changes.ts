@@ -46,6 +46,7 @@ export function haveSameTaskPorts(a: readonly PortConfig[], b: readonly PortConf
     TargetPort,
     PublishMode,
     PublishedPort = 0,
+    HostIp = "",
   }: PortConfig): string =>
     JSON.stringify([
       Name,
@@ -53,6 +54,7 @@ export function haveSameTaskPorts(a: readonly PortConfig[], b: readonly PortConf
       TargetPort,
       PublishMode,
       PublishMode === "host" ? PublishedPort : 0,
+      PublishMode === "host" ? HostIp : "",
     ]);
   return deepEqual(a.map(describe).sort(), b.map(describe).sort());
 }

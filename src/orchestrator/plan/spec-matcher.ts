@@ -1,13 +1,15 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
+import { compilePlacement, type NodePredicate } from "./constraint-match.ts";
 import { hasStarted } from "./liveness.ts";
-import type { NodeLoads } from "./node-loads.ts";
+import type { NodeLookup } from "./node-loads.ts";
 import {
   haveSameCredentials,
   haveSamePlacement,
   haveSameTaskPorts,
   haveSameWorkload,
 } from "./spec-changes.ts";
+import { hasUpdateBudget } from "./update-config.ts";
 
 type Verdict = "current" | "outdated" | NodePredicate;
 
@@ -17,13 +19,13 @@ type Verdict = "current" | "outdated" | NodePredicate;
  */
 export class SpecMatcher {
   readonly #service: ServiceRow;
-  readonly #nodeLoads: NodeLoads;
+  readonly #findNode: NodeLookup;
   /** Cached by spec index, since tasks with the same index have the same spec. */
   readonly #verdicts = new Map<number, Verdict>();
 
-  constructor(service: ServiceRow, nodeLoads: NodeLoads) {
+  constructor(service: ServiceRow, findNode: NodeLookup) {
     this.#service = service;
-    this.#nodeLoads = nodeLoads;
+    this.#findNode = findNode;
   }
 
   has(task: TaskRow): boolean {
@@ -38,7 +40,7 @@ export class SpecMatcher {
     }
     if (typeof verdict === "string") return verdict === "current";
     // Only the placement changed, so the task is current if its node still qualifies.
-    const node = this.#nodeLoads.host(task.nodeId)?.node;
+    const node = this.#findNode(task.nodeId);
     return node !== undefined && verdict(node);
   }
 
@@ -49,8 +51,10 @@ export class SpecMatcher {
       !haveSameTaskPorts(ports, this.#service.endpoint.ports)
     )
       return "outdated";
-    return haveSamePlacement(spec, template)
-      ? "current"
-      : compileConstraints(template.Placement?.Constraints);
+    if (haveSamePlacement(spec, template)) return "current";
+    const hasSameAffinities = deepEqual(spec.Placement?.Affinities, template.Placement?.Affinities);
+    return hasUpdateBudget(this.#service.spec) || !hasSameAffinities
+      ? "outdated"
+      : compilePlacement(template.Placement);
   }
 }

@@ -34,3 +34,12 @@ export function isRunning({ status }: Pick<TaskRow, "status">): boolean {
 export function nanosToMs(nanos: number): number {
   return nanos / 1e6;
 }
+
+/**
+ * Returns whether the restart policy has given up on a slot. Such a slot counts as filled until the
+ * spec changes.
+ */
+export function isSlotExhausted(slot: readonly TaskRow[]): boolean {
+  const last = slot.find(({ desiredState }) => desiredState !== "remove");
+  return last !== undefined && !shouldTaskRun(last) && last.reason?.by === "policy";
+}

@@ -1,4 +1,5 @@
 import type { ServiceRow } from "../../model/index.ts";
+import { getAffinityPenalty } from "./affinity.ts";
 import { getNormalizedLabel, PLACEMENT_LABEL } from "./labels.ts";
 import type { Host } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
@@ -8,6 +9,9 @@ export interface NodeRanking {
   score(host: Host): number;
   tieBreak(host: Host): number;
 }
+
+/** Exceeds every other score, so that affinity preferences take precedence. */
+const AFFINITY_WEIGHT = 1e6;
 
 /** Prefers the node with the fewest tasks of this service, then the fewest tasks overall. */
 function spreadOrder({ serviceId }: TaskRequirements): NodeRanking {
@@ -28,7 +32,13 @@ export function getNodeRanking(service: ServiceRow, needs: TaskRequirements): No
   const packs =
     getNormalizedLabel(service.spec, PLACEMENT_LABEL) === "binpack" &&
     (needs.nanoCpus > 0 || needs.memoryBytes > 0);
-  return packs ? packOrder : spreadOrder(needs);
+  const order = packs ? packOrder : spreadOrder(needs);
+  if (needs.affinities.length === 0) return order;
+  return {
+    ...order,
+    score: (host) =>
+      AFFINITY_WEIGHT * getAffinityPenalty(host.node, needs.affinities) + order.score(host),
+  };
 }
 
 /** Returns the reserved fraction of a node's CPU or memory, whichever is higher. */

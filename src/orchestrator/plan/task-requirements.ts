@@ -1,22 +1,33 @@
-import type { GenericResource, Platform, PortConfig, TaskRow } from "../../model/index.ts";
+import type {
+  GenericResource,
+  Placement,
+  Platform,
+  PortConfig,
+  TaskRow,
+} from "../../model/index.ts";
+import type { AffinityTerm } from "./affinity.ts";
 import {
   type CapabilityRequirement,
   type ClusterLayout,
   listRequirements,
 } from "./capabilities.ts";
 import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
-import { getPublishedPortKey } from "./published-ports.ts";
+import type { NodeLoads } from "./node-loads.ts";
+import { listHostPortConflicts } from "./published-ports.ts";
 
 /** The requirements that a node must meet to run a task. */
 export interface TaskRequirements {
   readonly serviceId: string;
   readonly capabilities: readonly CapabilityRequirement[];
   readonly meetsConstraints: NodePredicate;
+  readonly placement: Placement | undefined;
+  /** Valid only until the next task is placed. */
+  readonly affinities: readonly AffinityTerm[];
   readonly platforms: readonly Platform[];
   readonly nanoCpus: number;
   readonly memoryBytes: number;
   readonly generic: ReadonlyMap<string, number>;
-  /** Host-mode ports. */
+  /** The host-mode port keys that must be unoccupied. */
   readonly ports: readonly string[];
   /** Plugins as `Type/Name`. */
   readonly plugins: readonly string[];
@@ -24,10 +35,13 @@ export interface TaskRequirements {
   readonly maxReplicas: number;
 }
 
+/** The cluster state against which requirements are evaluated. */
+export type ClusterLoad = ClusterLayout & { readonly nodeLoads: NodeLoads };
+
 /** Volume drivers that every engine has built in. */
 const BUILT_IN = new Set(["", "local"]);
 
-export function getTaskRequirements(task: TaskRow, cluster: ClusterLayout): TaskRequirements {
+export function getTaskRequirements(task: TaskRow, cluster: ClusterLoad): TaskRequirements {
   const { serviceId, spec, ports } = task;
   const { Placement, Resources, ContainerSpec, LogDriver } = spec;
   const reserved = Resources?.Reservations;
@@ -39,11 +53,13 @@ export function getTaskRequirements(task: TaskRow, cluster: ClusterLayout): Task
     serviceId,
     capabilities: listRequirements(task, cluster),
     meetsConstraints: compileConstraints(Placement?.Constraints),
+    placement: Placement,
+    affinities: cluster.nodeLoads.affinities.listTerms(spec),
     platforms: Placement?.Platforms ?? [],
     nanoCpus: reserved?.NanoCPUs ?? 0,
     memoryBytes: reserved?.MemoryBytes ?? 0,
     generic: getReservedAmounts(reserved?.GenericResources ?? []),
-    ports: ports.filter(isHostPort).map(getPublishedPortKey),
+    ports: ports.filter(isHostPort).flatMap(listHostPortConflicts),
     plugins: [
       ...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`),
       ...(log === "" || log === "none" ? [] : [`Log/${log}`]),

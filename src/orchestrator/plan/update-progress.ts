@@ -1,10 +1,11 @@
-import type { TaskRow, UpdateConfig } from "../../model/index.ts";
+import { isTaskReady, type TaskRow, type UpdateConfig } from "../../model/index.ts";
+import { getAvailableTime } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { DEFAULT_MONITOR_MS } from "./limits.ts";
-import { isSlotExhausted } from "./restart.ts";
 import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 import { getSlotKey, type Slot } from "./service-tasks.ts";
-import { hasEnded, isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import { hasEnded, isRunning, isSlotExhausted, nanosToMs, shouldTaskRun } from "./states.ts";
+import { isExemptFromUpdate } from "./update-config.ts";
 
 /**
  * The progress of a rolling update. It is derived from the tasks alone, so a new leader computes
@@ -49,6 +50,7 @@ export function computeUpdateProgress(
     // A global task on a lost node cannot be replaced. It is updated when its node returns.
     if (newest.slot === 0 && draft.getFitness(newest).kind === "lost") continue;
     if (!draft.isCurrent(newest)) {
+      if (isExemptFromUpdate(draft.service, newest)) continue;
       // If a task with the current spec is still running, the newer task is dropped and no
       // replacement is needed.
       if (!slot.some((task) => shouldTaskRun(task) && isRunning(task) && draft.isCurrent(task)))
@@ -63,7 +65,7 @@ export function computeUpdateProgress(
     watchUntil = Math.max(watchUntil, progress.watchUntil);
   }
   const works = (slot: Slot): number =>
-    slot.some((task) => shouldTaskRun(task) && isRunning(task)) ? 1 : 0;
+    slot.some((task) => shouldTaskRun(task) && isTaskReady(task)) ? 1 : 0;
   return {
     outdated: outdated.sort((a, b) => works(a) - works(b)),
     renewed,
@@ -85,13 +87,10 @@ function getTaskProgress(
     hasEnded(task) && endedWithinMonitorPeriod(task, draft.service) ? task.status.at : undefined;
   const earlyAt = ownEnd ?? task.restarts?.earlyAt ?? 0;
   const failed = earlyAt >= startedAt;
-  const upAt = isRunning(task)
-    ? (task.status.startedAt ?? task.status.at)
-    : failed
-      ? earlyAt
-      : undefined;
+  const upAt = getAvailableTime(draft, task) ?? (failed ? earlyAt : undefined);
   if (upAt === undefined) {
-    const deadline = slotFreeAt(draft, task) + deadlineMs;
+    const deadline =
+      Math.max(slotFreeAt(draft, task), task.status.readyChangedAt ?? 0) + deadlineMs;
     if (deadline > now) draft.scheduleReplan(deadline);
     return { failed: deadline <= now, busy: true, watchUntil: 0 };
   }

@@ -1,26 +1,24 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
+import { hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
-import { addTask } from "./new-task.ts";
-import { createUpdateStatus, rollBackFailedUpdate } from "./revisions.ts";
+import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
+import { rollBackFailedUpdate } from "./revisions.ts";
 import type { Slot } from "./service-tasks.ts";
 import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import { getUpdateConfig } from "./update-config.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
-
-/** Swarm's default update config. */
-const DEFAULT_CONFIG: UpdateConfig = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first" };
+import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
 
 /** Performs a rolling update of outdated tasks. Pauses or rolls back if new tasks fail. */
 export function planUpdate(draft: ServiceDraft): void {
   const { service, context } = draft;
   const { state, startedAt = context.now } = service.updateStatus ?? {};
   if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
-  const isInProgress = state === "updating" || state === "rollback_started";
-  const config =
-    (state === "rollback_started" ? service.spec.RollbackConfig : service.spec.UpdateConfig) ??
-    DEFAULT_CONFIG;
+  const isInProgress = isUpdating(service);
+  const config = getUpdateConfig(service);
   const slots = !isInProgress && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
   const progress = computeUpdateProgress(
     draft,
@@ -31,12 +29,8 @@ export function planUpdate(draft: ServiceDraft): void {
     },
     slots,
   );
-  if (!isInProgress) {
-    if (progress.outdated.length === 0) return;
-    draft.changeService({
-      updateStatus: createUpdateStatus("updating", "update in progress", context.now),
-    });
-  }
+  if (!isInProgress && progress.outdated.length === 0) return;
+  beginUpdate(draft);
   const total = progress.outdated.length + progress.renewed;
   const [failed] = progress.failed;
   if (
@@ -54,7 +48,7 @@ export function planUpdate(draft: ServiceDraft): void {
   for (const slot of next) replace(draft, slot, config);
   if (next.length > 0 || progress.busy > 0) return;
   if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
-  else if (progress.outdated.length === 0) complete(draft);
+  else if (progress.outdated.length === 0) completeUpdate(draft);
   else if (progress.renewed >= canaries)
     pause(
       draft,
@@ -66,19 +60,9 @@ export function planUpdate(draft: ServiceDraft): void {
 function replace(draft: ServiceDraft, slot: Slot, { Order }: UpdateConfig): void {
   const last = slot.find(shouldTaskRun) ?? slot[0];
   if (last === undefined) return;
-  const rollback = draft.service.updateStatus?.state === "rollback_started";
-  const by = rollback ? "rollback" : "update";
-  const message = `follows task ${last.id} with version ${draft.service.specIndex} of the service`;
   for (const task of slot)
-    if (shouldTaskRun(task) && !isRunning(task))
-      draft.stop(task, { by, message: `the service asks for version ${draft.service.specIndex}` });
-  addTask(draft, {
-    slot: last.slot,
-    nodeId: last.slot === 0 ? last.nodeId : "",
-    desiredState: Order === "start-first" ? "running" : "ready",
-    by,
-    message,
-  });
+    if (shouldTaskRun(task) && !hasBeenReady(task)) stopOutdatedTask(draft, task);
+  addUpdatedTask(draft, last, Order === "start-first" ? "running" : "ready");
 }
 
 /**
@@ -90,7 +74,7 @@ function dropUnfinished(draft: ServiceDraft): void {
     const [newest, ...older] = slot.filter(shouldTaskRun);
     if (
       newest === undefined ||
-      isRunning(newest) ||
+      hasBeenReady(newest) ||
       (newest.reason?.by !== "update" &&
         newest.reason?.by !== "rollback" &&
         newest.reason?.by !== "restart")
@@ -131,18 +115,6 @@ function pause(draft: ServiceDraft, message: string, awaitsPromotion = false): v
     },
   });
   dropUnfinished(draft);
-}
-
-function complete(draft: ServiceDraft): void {
-  const { updateStatus } = draft.service;
-  if (updateStatus === undefined) return;
-  const [state, message] =
-    updateStatus.state === "rollback_started"
-      ? (["rollback_completed", "rollback completed"] as const)
-      : (["completed", "update completed"] as const);
-  draft.changeService({
-    updateStatus: { ...updateStatus, state, message, completedAt: draft.context.now },
-  });
 }
 
 /** Returns how many tasks may be updated before the update must be promoted. */

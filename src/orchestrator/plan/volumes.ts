@@ -1,31 +1,39 @@
-import type {
-  Mount,
-  NodeRow,
-  ServiceRow,
-  TaskRow,
-  TaskSpec,
-  VolumeBinding,
+import {
+  listContainers,
+  type Mount,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+  type TaskSpec,
+  type VolumeBinding,
 } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getNormalizedLabel, VOLUMES_LABEL } from "./labels.ts";
 import { getAssumedRunningUntil, hasStarted } from "./liveness.ts";
-import type { Host, NodeLoads } from "./node-loads.ts";
+import type { Host, NodeLoads, NodeLookup } from "./node-loads.ts";
 import type { Slot } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
+import type { DataNode } from "./volume-objects.ts";
 
 /** File system types with which the `local` driver stores no data on the node. */
 const NON_LOCAL_TYPE = /^(nfs4?|cifs|smb3|smbfs|ceph|glusterfs|lustre|tmpfs|ramfs)$/;
 /** Matches a volume name template that creates a new volume for every task. */
 const PER_TASK_NAME = /\{\{[^}]*\.Task\.(ID|Name)\b/;
 
-export type NodeLookup = (nodeId: string) => NodeRow | undefined;
-
-/** The node that holds the data of a slot. */
-export type DataNode = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
-
 /** Returns the names of the volumes whose data stays on the node when a task ends. */
-export function listLocalVolumes({ ContainerSpec }: TaskSpec): readonly string[] {
-  return (ContainerSpec?.Mounts ?? []).filter(isLocalVolume).map(({ Source = "" }) => Source);
+export function listLocalVolumes(spec: TaskSpec): readonly string[] {
+  const mounts = listContainers(spec).flatMap(({ Mounts = [] }) => Mounts);
+  return mounts.filter(isLocalVolume).map(({ Source = "" }) => Source);
+}
+
+/** Reports cheaply whether a task may have mounts. Most tasks have none. */
+export function mayHaveMounts({ ContainerSpec, InitContainers, Sidecars }: TaskSpec): boolean {
+  return (ContainerSpec?.Mounts ?? InitContainers ?? Sidecars) !== undefined;
+}
+
+/** Reports whether a task uses volume objects; see volume-objects.ts. */
+export function hasPersistentVolumes({ Volumes }: TaskSpec): boolean {
+  return Volumes?.some(({ Persistent }) => Persistent !== undefined) === true;
 }
 
 function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
@@ -40,7 +48,7 @@ export function requiresLocalVolumeNode(
   task: Pick<TaskRow, "slot" | "spec">,
 ): boolean {
   // Global tasks are already tied to their node.
-  if (task.slot === 0 || task.spec.ContainerSpec?.Mounts === undefined) return false;
+  if (task.slot === 0 || !mayHaveMounts(task.spec)) return false;
   return (
     getNormalizedLabel(service.spec, VOLUMES_LABEL) !== "cache" &&
     listLocalVolumes(task.spec).length > 0
@@ -130,13 +138,9 @@ export function findDataHost(
  */
 export function recordVolumeBindings(draft: ServiceDraft): boolean {
   const { service } = draft;
-  const hasMounts = (task: TaskRow): boolean => task.spec.ContainerSpec?.Mounts !== undefined;
   const changed: Record<string, VolumeBinding> = {};
   for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
-    if (
-      typeof key !== "number" ||
-      !slot.some((task) => hasMounts(task) && requiresLocalVolumeNode(service, task))
-    )
+    if (typeof key !== "number" || !slot.some((task) => requiresLocalVolumeNode(service, task)))
       continue;
     const binding = deriveBinding(service, key, slot, draft.findNode);
     if (binding !== undefined && binding !== service.volumeBindings?.[key]) changed[key] = binding;

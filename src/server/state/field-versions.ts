@@ -74,7 +74,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "Suspended",
     "Mode.ReplicatedJob.MaxFailures",
   ]),
-  ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition"]),
+  ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
+  "services/job.failedAt": [3, "keep"],
   ...declareRequired(3, PORT_CONFIGS, ["HostIp"]),
 
   // Tasks

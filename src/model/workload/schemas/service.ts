@@ -120,6 +120,7 @@ const updateConfig = record<UpdateConfig>({
   Order: withDefault(oneOf("stop-first", "start-first"), "stop-first"),
   Budget: optional(record({ MaxSurge: uint64, MaxUnavailable: uint64 })),
   Recreate: optionalFlag,
+  Manual: optionalFlag,
   MinReady: optionalUint,
   Partition: optionalUint,
 });

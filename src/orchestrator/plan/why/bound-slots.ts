@@ -4,7 +4,13 @@ import type { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
 import { groupBySlot, type Slot, type SlotKey } from "../service-tasks.ts";
 import { hasEnded, shouldTaskRun } from "../states.ts";
-import { findDataHost, findDataNode, requiresLocalVolumeNode } from "../volumes.ts";
+import { resolveVolumeClaims } from "../volume-objects.ts";
+import {
+  findDataHost,
+  findDataNode,
+  hasPersistentVolumes,
+  requiresLocalVolumeNode,
+} from "../volumes.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 
 /** Explains tasks that wait for the node that holds their slot's volumes. */
@@ -20,6 +26,10 @@ export class VolumeBindingExplainer {
 
   /** Returns how to unblock a task, or `undefined` if it is not waiting for a bound node. */
   remediesFor(task: TaskRow, nodeLoads: NodeLoads): readonly string[] | undefined {
+    if (isUnplaced(task) && hasPersistentVolumes(task.spec)) {
+      const remedies = this.#suggestForVolumeObjects(task, nodeLoads);
+      if (remedies !== undefined) return remedies;
+    }
     const { services, nodes, networks } = this.#view;
     const service = services.get(task.serviceId);
     if (
@@ -43,6 +53,18 @@ export class VolumeBindingExplainer {
     return host === undefined
       ? [release]
       : [...suggestSchedulingFixes(task, [host], { networks, nodeLoads }), release];
+  }
+
+  #suggestForVolumeObjects(task: TaskRow, nodeLoads: NodeLoads): readonly string[] | undefined {
+    const { volumes, networks, idOf } = this.#view;
+    const claims = resolveVolumeClaims(task, (name) => volumes.get(idOf("volumes", name) ?? ""));
+    if ("error" in claims) return [`Create the volume, or use another one: ${claims.error}`];
+    if (claims.dataNode === undefined) return undefined;
+    const host = findDataHost(claims.dataNode, nodeLoads);
+    return [
+      ...(host === undefined ? [] : suggestSchedulingFixes(task, [host], { networks, nodeLoads })),
+      `To start it on another node, without the data on ${claims.dataNode.hostname}, remove its volumes and create them again`,
+    ];
   }
 
   #getSlot({ serviceId, slot }: TaskRow): Slot {

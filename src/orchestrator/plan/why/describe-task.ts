@@ -6,6 +6,7 @@ import {
 } from "../../../model/index.ts";
 import { isUnplaced } from "../place.ts";
 import { hasEnded, shouldTaskRun } from "../states.ts";
+import { describeContainers } from "./containers.ts";
 
 /**
  * Describes a task's state and the reason for it. `node` is its node, or `undefined` if it has none
@@ -28,11 +29,13 @@ export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: nu
   if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
   if (isOnLostEngine(task, node))
     return `Was last seen on ${name}, whose Docker Engine is unavailable`;
-  return `${describeProgress(task, name)}${formatReason(task)}${nodes === 1 ? "" : describeCandidates(task)}`;
+  const progress = [describeProgress(task, name), ...describeContainers(task)].join("; ");
+  return `${progress}${formatReason(task)}${nodes === 1 ? "" : describeCandidates(task)}`;
 }
 
 function describeProgress({ status, desiredState, notBefore }: TaskRow, name: string): string {
-  if (status.state === "running") return `Runs on ${name}`;
+  if (status.state === "running")
+    return `Runs on ${name}${status.ready === false ? ", but is not ready" : ""}`;
   if (status.state === "ready" && desiredState === "ready")
     return notBefore === undefined
       ? `Is ready on ${name} and starts when the task before it has ended`

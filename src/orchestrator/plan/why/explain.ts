@@ -16,6 +16,7 @@ import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
 import { VolumeBindingExplainer } from "./bound-slots.ts";
 import { describeTask } from "./describe-task.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
+import { listServiceObstacles, suggestIdentityFix } from "./waiting.ts";
 
 export type ExplanationSubject =
   | { readonly kind: "service"; readonly row: ServiceRow }
@@ -62,7 +63,13 @@ export function* explainPlacement(
           nodeLoads,
         }),
       );
-    explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));
+    explained.push(
+      explainTask(
+        view,
+        task,
+        isUnplaced(task) ? (remedies.get(key) ?? []) : suggestIdentityFix(view, task),
+      ),
+    );
     yield;
   }
   const summary = summarize(view, subject, tasks) ?? explained[0]?.text ?? "";
@@ -156,11 +163,9 @@ function shortName(view: SwarmView, { serviceId, serviceName, slot, nodeId }: Ta
   return `${view.services.get(serviceId)?.spec.Name ?? serviceName}.${slot || nodeId}`;
 }
 
-function summarizeService(
-  view: SwarmView,
-  { spec, updateStatus, job }: ServiceRow,
-  tasks: readonly TaskRow[],
-): string {
+function summarizeService(view: SwarmView, service: ServiceRow, tasks: readonly TaskRow[]): string {
+  const { spec, updateStatus, job } = service;
+  const obstacles = listServiceObstacles(view, service, tasks);
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
   const isLost = (task: TaskRow): boolean =>
     !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
@@ -172,7 +177,9 @@ function summarizeService(
   const completed = tasks.filter(
     ({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete",
   ).length;
-  const waiting = wanted.filter((task) => isUnplaced(task));
+  const waiting = wanted.filter(
+    (task) => isUnplaced(task) && !obstacles.includes(task.status.error),
+  );
   const counts =
     ReplicatedJob !== undefined || GlobalJob !== undefined
       ? `${running} tasks run, ${completed}${ReplicatedJob === undefined ? "" : ` of ${job?.completions ?? ReplicatedJob.TotalCompletions ?? 1}`} have completed`
@@ -190,7 +197,7 @@ function summarizeService(
       : `; ${updateStatus.message}`;
   const unreachable =
     lost === 0 ? "" : `; ${lost} ${lost === 1 ? "task is" : "tasks are"} unreachable`;
-  return `${counts}${unreachable}${pending}${update}`;
+  return [`${counts}${unreachable}${pending}${update}`, ...obstacles].join("; ");
 }
 
 function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {

@@ -1,12 +1,17 @@
-import { CAPABILITY_TITLES, type TaskRow } from "../../../model/index.ts";
-import { type ClusterLayout, findMissingCapability } from "../capabilities.ts";
+import { CAPABILITY_TITLES, type LabelSelector, type TaskRow } from "../../../model/index.ts";
+import { satisfiesAffinity } from "../affinity.ts";
+import { findMissingCapability } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
 import { compileConstraints } from "../constraint-match.ts";
 import { type FilterName, listFailingFilters } from "../filters.ts";
 import { getFreeGenericResources } from "../generic-resources.ts";
 import { MAX_NAMED_NODES } from "../limits.ts";
 import type { Host } from "../node-loads.ts";
-import { getTaskRequirements, type TaskRequirements } from "../task-requirements.ts";
+import {
+  type ClusterLoad,
+  getTaskRequirements,
+  type TaskRequirements,
+} from "../task-requirements.ts";
 
 interface UnmetRequirement {
   readonly task: TaskRow;
@@ -23,7 +28,7 @@ interface UnmetRequirement {
 export function suggestSchedulingFixes(
   task: TaskRow,
   hosts: Iterable<Host>,
-  cluster: ClusterLayout,
+  cluster: ClusterLoad,
 ): readonly string[] {
   const needs = getTaskRequirements(task, cluster);
   const groups = new Map<
@@ -85,6 +90,10 @@ const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly
       const missing = hosts.filter(({ node }) => !meets(node));
       return missing.length === 0 ? [] : [constraintRemedy(text, formatHostNames(missing))];
     }),
+  "node-selector": ({ needs, names }) => [
+    `Label ${names} to match ${(needs.placement?.NodeSelectors ?? []).map(formatSelector).join(" or ")}, or change the node selector`,
+  ],
+  affinity: affinityRemedies,
   platform: ({ needs, names }) => [
     `Use an image for the platform of ${names}: this one is for ${needs.platforms.map(({ OS, Architecture }) => `${OS}/${Architecture}`).join(", ")}`,
   ],
@@ -120,6 +129,24 @@ function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string
   return [...groups.values()]
     .slice(0, MAX_NAMED_NODES)
     .map((group) => `Enable ${group.title} on ${formatHostNames(group.hosts)}: ${group.reason}`);
+}
+
+function affinityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
+  const remedies = needs.affinities
+    .filter((term) => hosts.some(({ node }) => !satisfiesAffinity(node, term)))
+    .map(({ rule: { Effect, Selector, TopologyKey } }) =>
+      Effect === "attract"
+        ? `Start a task that matches ${formatSelector(Selector)} on a node with the label ${TopologyKey}, or change the affinity rule`
+        : `Add a node with another ${TopologyKey}, or change the rule that repels tasks matching ${formatSelector(Selector)}`,
+    );
+  return [...new Set(remedies)];
+}
+
+function formatSelector(selector: LabelSelector): string {
+  const requirements = selector.map(({ Key, Operator, Values = [] }) =>
+    [Key, Operator, Values.join("|")].join(" ").trimEnd(),
+  );
+  return `(${requirements.join(", ")})`;
 }
 
 const NODE_LABEL = "node.labels.";

@@ -1,3 +1,4 @@
+import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import type { NodeReport, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
 import {
   getTaskStateRank,
@@ -15,6 +16,10 @@ export interface Behaviour {
   starts(task: TaskRow): boolean;
   /** Returns how a task exits after running for `ranMs`, or `undefined` if it keeps running. */
   ends(task: TaskRow, ranMs: number): "complete" | "failed" | undefined;
+  /** Returns whether a running task is ready, or `undefined` if it reports no readiness. */
+  ready?(task: TaskRow, ranMs: number): boolean | undefined;
+  /** Returns how often the container of a task that reports readiness has restarted in place. */
+  restarts?(task: TaskRow, ranMs: number): number;
 }
 
 /** The host port that the fake engine maps to a container port. */
@@ -77,7 +82,13 @@ export class FakeNode {
     if (next !== undefined && next !== container.state)
       Object.assign(container, { state: next, since: now });
     container.hasRun ||= container.state === "running";
-    if (getTaskStateRank(container.state) <= getTaskStateRank(task.status.state)) return undefined;
+    const health = this.#getHealth(task, container, now);
+    const advance = getTaskStateRank(container.state) - getTaskStateRank(task.status.state);
+    const isUnchanged = deepEqual(
+      health.containers ?? task.status.containers,
+      task.status.containers,
+    );
+    if (advance < 0 || (advance === 0 && isUnchanged)) return undefined;
     const exitCode = hasEnded({ status: { ...task.status, state: container.state } })
       ? container.state === "failed"
         ? 1
@@ -97,7 +108,20 @@ export class FakeNode {
       exitCode,
       ports,
       containerId,
+      ...health,
     };
+  }
+
+  #getHealth(
+    task: TaskRow,
+    { state, since }: Container,
+    now: number,
+  ): Pick<TaskStatus, "ready" | "containers"> {
+    const ready = state === "running" ? this.#behaviour.ready?.(task, now - since) : undefined;
+    if (ready === undefined) return {};
+    const restarts = this.#behaviour.restarts?.(task, now - since) ?? 0;
+    const main = { name: "main", state: "running", containerId: task.id, started: true } as const;
+    return { ready, containers: [{ ...main, ready, restarts }] };
   }
 
   #next(task: TaskRow, container: Container, now: number): TaskState | undefined {

@@ -335,6 +335,7 @@ export class FakeSwarm implements AsyncDisposable {
           "networks",
           "secrets",
           "configs",
+          "volumes",
         );
         return watch.wait(changed);
       },

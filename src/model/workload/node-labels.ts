@@ -1,0 +1,40 @@
+import { matchesSelector } from "./instances.ts";
+import type { NodeRow } from "./rows.ts";
+import type { Labels, Placement } from "./spec.ts";
+
+const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
+  ["x86_64", "amd64"],
+  ["aarch64", "arm64"],
+]);
+
+/** Rows are immutable, and the scheduler reads the labels of every node for each placement. */
+const labelCache = new WeakMap<NodeRow, Labels>();
+
+/** Converts the kernel's name of an architecture to the name that images use, such as `amd64`. */
+export function normalizeArchitecture(architecture: string): string {
+  return ARCHITECTURES.get(architecture) ?? architecture;
+}
+
+/** Returns a node's own labels, plus the well-known ones for its host name, OS and architecture. */
+export function getNodeLabels(node: NodeRow): Labels {
+  const cached = labelCache.get(node);
+  if (cached !== undefined) return cached;
+  const platform = node.description?.Platform;
+  const labels = {
+    ...node.spec.Labels,
+    "kubernetes.io/hostname": (node.description?.Hostname || node.agentName).toLowerCase(),
+    ...(platform && {
+      "kubernetes.io/os": platform.OS,
+      "kubernetes.io/arch": normalizeArchitecture(platform.Architecture),
+    }),
+  };
+  labelCache.set(node, labels);
+  return labels;
+}
+
+/** Reports whether a node matches one of the node selectors. Without selectors, all nodes match. */
+export function matchesNodeSelectors(placement: Placement | undefined, node: NodeRow): boolean {
+  const selectors = placement?.NodeSelectors;
+  if (selectors === undefined || selectors.length === 0) return true;
+  return selectors.some((selector) => matchesSelector(selector, getNodeLabels(node)));
+}

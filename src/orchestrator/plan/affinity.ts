@@ -1,0 +1,115 @@
+import {
+  getNodeLabels,
+  matchesSelector,
+  type NodeRow,
+  type TaskAffinity,
+  type TaskRow,
+  type TaskSpec,
+} from "../../model/index.ts";
+
+/** The placed tasks of one version of a service, which all have the same labels and rules. */
+interface TaskGroup {
+  readonly spec: TaskSpec;
+  readonly countsByNode: Map<string, number>;
+}
+
+/** An affinity rule, evaluated against the tasks that are placed now. */
+export interface AffinityTerm {
+  readonly rule: TaskAffinity;
+  /** Number of matching tasks for each value of the topology label. */
+  readonly counts: ReadonlyMap<string, number>;
+}
+
+const NO_TERMS: readonly AffinityTerm[] = [];
+
+/** Tracks where the tasks that affinity rules can select are placed, including stopping tasks. */
+export class AffinityIndex {
+  readonly #groupsByNamespace = new Map<string, Map<string, TaskGroup>>();
+  readonly #findNode: (nodeId: string) => NodeRow | undefined;
+
+  constructor(findNode: (nodeId: string) => NodeRow | undefined) {
+    this.#findNode = findNode;
+  }
+
+  add({ spec, serviceId, specIndex, nodeId }: TaskRow, sign: 1 | -1): void {
+    if (!isSelectable(spec)) return;
+    const namespace = spec.Namespace ?? "";
+    const groups = this.#groupsByNamespace.get(namespace) ?? new Map<string, TaskGroup>();
+    const key = `${serviceId} ${specIndex}`;
+    const group = groups.get(key) ?? { spec, countsByNode: new Map<string, number>() };
+    const count = (group.countsByNode.get(nodeId) ?? 0) + sign;
+    if (count > 0) group.countsByNode.set(nodeId, count);
+    else group.countsByNode.delete(nodeId);
+    if (group.countsByNode.size > 0) groups.set(key, group);
+    else groups.delete(key);
+    if (groups.size > 0) this.#groupsByNamespace.set(namespace, groups);
+    else this.#groupsByNamespace.delete(namespace);
+  }
+
+  /** Evaluates a task's own rules, and the required rules of placed tasks that repel it. */
+  listTerms(spec: TaskSpec): readonly AffinityTerm[] {
+    if (!isSelectable(spec)) return NO_TERMS;
+    const groups = [...(this.#groupsByNamespace.get(spec.Namespace ?? "")?.values() ?? [])];
+    const own = (spec.Placement?.Affinities ?? []).flatMap((rule) => {
+      const matching = groups.filter((group) => selects(rule, group.spec));
+      const counts = this.#countByLocation(matching, rule);
+      // The first of several tasks that attract each other may go anywhere.
+      const isFirst = rule.Effect === "attract" && counts.size === 0 && selects(rule, spec);
+      return isFirst ? [] : [{ rule, counts }];
+    });
+    const others = groups.flatMap((group) =>
+      (group.spec.Placement?.Affinities ?? [])
+        .filter((rule) => rule.Required && rule.Effect === "repel" && selects(rule, spec))
+        .map((rule) => ({ rule, counts: this.#countByLocation([group], rule) })),
+    );
+    return [...own, ...others];
+  }
+
+  #countByLocation(groups: readonly TaskGroup[], rule: TaskAffinity): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const { countsByNode } of groups) {
+      for (const [nodeId, count] of countsByNode) {
+        const node = this.#findNode(nodeId);
+        // Tasks of a lost node must not keep their replacements out of its zone.
+        if (node === undefined || node.status.state === "down") continue;
+        const location = getLocation(node, rule);
+        if (location !== undefined) counts.set(location, (counts.get(location) ?? 0) + count);
+      }
+    }
+    return counts;
+  }
+}
+
+/** Reports whether a task takes part in affinity rules. Plain Swarm tasks do not. */
+export function isSelectable({ Labels, Namespace, Placement }: TaskSpec): boolean {
+  return Labels !== undefined || Namespace !== undefined || Placement?.Affinities !== undefined;
+}
+
+/** Reports whether a node satisfies a term. Preferences are always satisfied. */
+export function satisfiesAffinity(node: NodeRow, term: AffinityTerm): boolean {
+  const { Required, Effect } = term.rule;
+  return !Required || countNearby(node, term) > 0 === (Effect === "attract");
+}
+
+/** Returns how much the preferences argue against a node. Lower is better. */
+export function getAffinityPenalty(node: NodeRow, terms: readonly AffinityTerm[]): number {
+  let penalty = 0;
+  for (const term of terms)
+    if (!term.rule.Required)
+      penalty += countNearby(node, term) * (term.rule.Effect === "repel" ? 1 : -1);
+  return penalty;
+}
+
+function countNearby(node: NodeRow, { rule, counts }: AffinityTerm): number {
+  const location = getLocation(node, rule);
+  return location === undefined ? 0 : (counts.get(location) ?? 0);
+}
+
+function getLocation(node: NodeRow, { TopologyKey }: TaskAffinity): string | undefined {
+  const labels = getNodeLabels(node);
+  return Object.hasOwn(labels, TopologyKey) ? labels[TopologyKey] : undefined;
+}
+
+function selects({ Selector }: TaskAffinity, { Labels = {} }: TaskSpec): boolean {
+  return matchesSelector(Selector, Labels);
+}

@@ -1,0 +1,30 @@
+import { getReadySince, isTaskReady, type TaskRow } from "../../model/index.ts";
+import type { ServiceDraft } from "./draft.ts";
+import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import { getUpdateConfig } from "./update-config.ts";
+
+/** Returns the Unix time in milliseconds from which a ready task counts as available. */
+export function getAvailableTime(draft: ServiceDraft, task: TaskRow): number | undefined {
+  const readySince = getReadySince(task);
+  if (readySince === undefined) return undefined;
+  return readySince + nanosToMs(getUpdateConfig(draft.service).MinReady ?? 0);
+}
+
+/**
+ * Reports whether a wanted task has been ready for `MinReady` on a reachable node. If only time is
+ * missing, schedules a plan for the moment at which it becomes available.
+ */
+export function checkAvailable(draft: ServiceDraft, task: TaskRow): boolean {
+  const availableAt = getAvailableTime(draft, task);
+  if (availableAt === undefined || !shouldTaskRun(task)) return false;
+  if (draft.getFitness(task).kind === "lost") return false;
+  // Start times come from the node's clock, so do not compare them with ours without need.
+  if (availableAt === getReadySince(task) || availableAt <= draft.context.now) return true;
+  draft.scheduleReplan(availableAt);
+  return false;
+}
+
+/** Reports whether a task is running, and is or once was ready. */
+export function hasBeenReady(task: TaskRow): boolean {
+  return isTaskReady(task) || (isRunning(task) && task.status.readyChangedAt !== undefined);
+}

@@ -1,0 +1,164 @@
+import type { TaskRow } from "../../model/index.ts";
+import { checkAvailable, hasBeenReady } from "./availability.ts";
+import type { ServiceDraft } from "./draft.ts";
+import { acceptsTasks } from "./filters.ts";
+import { isSlotOccupied } from "./identity.ts";
+import { getAssumedRunningUntil } from "./liveness.ts";
+import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
+import { getSlotKey, type Slot, type SlotKey } from "./service-tasks.ts";
+import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
+import { getUpdateBudget, getUpdateConfig, isExemptFromUpdate } from "./update-config.ts";
+import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
+
+/** The state of one slot during an update. */
+interface SlotProgress {
+  /** The newest task that the update concerns. */
+  readonly newest: TaskRow;
+  /** Wanted tasks that the update must stop. */
+  readonly outdated: readonly TaskRow[];
+  /**
+   * `waiting`: it needs a new task. `surging`: it has both an old and a new task. `updated`: it has
+   * only a new task, or will get one. `exempt`: the update leaves it alone.
+   */
+  readonly phase: "waiting" | "surging" | "updated" | "exempt";
+  readonly isAvailable: boolean;
+}
+
+/** The part of the budget that is unused, in slots. */
+interface RemainingBudget {
+  surge: number;
+  /** How many more available slots may be stopped. */
+  available: number;
+  /**
+   * How many more unavailable slots may be stopped. This costs no availability now, but they may
+   * recover, so a broken version must not replace them all.
+   */
+  unavailable: number;
+}
+
+/**
+ * Replaces outdated tasks as far as the budget allows, highest slot first. The update has no
+ * deadline: if the new tasks never become available, it waits for another version.
+ */
+export function planBudgetUpdate(draft: ServiceDraft): void {
+  const isUpToDate = ([, slot]: readonly [SlotKey, Slot]): boolean =>
+    listOutdated(draft, slot).length === 0 && !isSlotExhausted(slot);
+  if (!isUpdating(draft.service) && draft.areSettledCurrent && draft.openSlots().every(isUpToDate))
+    return;
+  const slots = draft
+    .slots()
+    .flatMap(([, slot]) => getSlotProgress(draft, slot) ?? [])
+    .sort((a, b) => Number(a.isAvailable) - Number(b.isAvailable) || b.newest.slot - a.newest.slot);
+  const waiting = slots.filter(({ phase }) => phase === "waiting");
+  const surging = slots.filter(({ phase }) => phase === "surging");
+  const replicas = draft.service.spec.Mode.Replicated;
+  const total = replicas === undefined ? slots.length : (replicas.Replicas ?? 1);
+  const starting = slots.filter(({ phase, isAvailable }) => phase === "updated" && !isAvailable);
+  if (waiting.length + surging.length === 0) {
+    if (starting.length === 0 && slots.length >= total) completeUpdate(draft);
+    return;
+  }
+  beginUpdate(draft);
+  const { MaxSurge, MaxUnavailable } = getUpdateBudget(draft.service);
+  const budget: RemainingBudget = {
+    surge: MaxSurge - surging.length,
+    available: MaxUnavailable - (total - slots.filter(({ isAvailable }) => isAvailable).length),
+    unavailable: MaxUnavailable - starting.length,
+  };
+  for (const slot of waiting) {
+    if (!startReplacement(draft, slot, budget)) continue;
+    surging.push(slot);
+    budget.surge -= 1;
+  }
+  // The new tasks may need the ports or resources of the old ones.
+  for (const slot of surging) if (spend(budget, slot)) stopRemaining(draft, slot);
+}
+
+/** Gives a slot a new task if the budget allows. Returns whether an old task runs beside it. */
+function startReplacement(
+  draft: ServiceDraft,
+  slot: SlotProgress,
+  budget: RemainingBudget,
+): boolean {
+  const serving = slot.outdated.find(hasBeenReady);
+  const surges = serving !== undefined && budget.surge > 0;
+  if (serving === undefined) budget.unavailable -= 1;
+  else if (!surges && !spend(budget, slot)) return false;
+  for (const task of slot.outdated) if (!surges || task !== serving) stopOutdatedTask(draft, task);
+  // A slot with an identity gets its task from `planIdentitySlots` once the old one has ended.
+  if (!isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest))))
+    addUpdatedTask(draft, slot.newest, "running");
+  return surges;
+}
+
+function stopRemaining(draft: ServiceDraft, { outdated }: SlotProgress): void {
+  for (const task of outdated) stopOutdatedTask(draft, draft.task(task) ?? task);
+}
+
+/** Charges the budget for stopping a slot's old task. Returns `false` if it is used up. */
+function spend(budget: RemainingBudget, { isAvailable }: SlotProgress): boolean {
+  if ((isAvailable ? budget.available : budget.unavailable) <= 0) return false;
+  if (isAvailable) budget.available -= 1;
+  budget.unavailable -= 1;
+  return true;
+}
+
+/** Returns a slot's progress, or `undefined` if the slot is not one of the service's replicas. */
+function getSlotProgress(draft: ServiceDraft, slot: Slot): SlotProgress | undefined {
+  const wanted = slot.filter(shouldTaskRun);
+  const isExhausted = wanted.length === 0 && isSlotExhausted(slot);
+  const newest = wanted[0] ?? (isExhausted || isSlotOccupied(draft, slot) ? slot[0] : undefined);
+  if (newest === undefined || !isReplica(draft, newest)) return undefined;
+  const outdated = listOutdated(draft, slot);
+  const isAvailable = wanted.some((task) => checkAvailable(draft, task));
+  const progress = { newest, outdated, isAvailable };
+  if (isExemptFromUpdate(draft.service, newest)) return { ...progress, phase: "exempt" };
+  if (isExhausted) return { ...progress, phase: draft.isCurrent(newest) ? "exempt" : "waiting" };
+  if (outdated.length === 0) return { ...progress, phase: "updated" };
+  return { ...progress, phase: outdated.length < wanted.length ? "surging" : "waiting" };
+}
+
+/** Excludes surplus slots, and global tasks whose node could not start a replacement. */
+function isReplica(draft: ServiceDraft, task: TaskRow): boolean {
+  const { Identity, Mode, TaskTemplate } = draft.service.spec;
+  if (task.slot !== 0)
+    return Identity === undefined || task.slot <= (Mode.Replicated?.Replicas ?? 1);
+  const node = draft.findNode(task.nodeId);
+  return (
+    node !== undefined &&
+    acceptsTasks(node, TaskTemplate.Placement) &&
+    draft.getFitness(task).kind === "good"
+  );
+}
+
+function listOutdated(draft: ServiceDraft, slot: Slot): readonly TaskRow[] {
+  return slot.filter((task) => shouldTaskRun(task) && isReplaced(draft, task));
+}
+
+function isReplaced(draft: ServiceDraft, task: TaskRow): boolean {
+  return !draft.isCurrent(task) && !isExemptFromUpdate(draft.service, task);
+}
+
+/**
+ * Stops all outdated tasks of a service that is updated with `Recreate`. Returns whether any may
+ * still be running, in which case no task must be created. Lost nodes are not waited for.
+ */
+export function stopForRecreate(draft: ServiceDraft): boolean {
+  if (getUpdateConfig(draft.service).Recreate !== true) return false;
+  if (draft.unmetDependency !== undefined) return false;
+  const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
+  let runningUntil = 0;
+  for (const task of slots.flatMap(([, slot]) => slot)) {
+    if ((hasEnded(task) && !shouldTaskRun(task)) || !isReplaced(draft, task)) continue;
+    if (shouldTaskRun(task)) {
+      beginUpdate(draft);
+      stopOutdatedTask(draft, task);
+    }
+    if (draft.getFitness(task).kind === "lost") continue;
+    const until = getAssumedRunningUntil(draft.task(task) ?? task, draft.findNode(task.nodeId));
+    runningUntil = Math.max(runningUntil, until);
+  }
+  if (runningUntil <= draft.context.now) return false;
+  draft.scheduleReplan(runningUntil);
+  return true;
+}

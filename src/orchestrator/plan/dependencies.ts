@@ -1,0 +1,114 @@
+import {
+  isOnLostNode,
+  isTaskReady,
+  type ServiceDependency,
+  type ServiceRow,
+  type TaskRow,
+} from "../../model/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { isPlaced } from "./node-loads.ts";
+import { groupBySlot, type Slot } from "./service-tasks.ts";
+import { SpecMatcher } from "./spec-matcher.ts";
+import { isSlotExhausted, shouldTaskRun } from "./states.ts";
+
+const GOALS = { started: "start", ready: "be ready", completed: "complete" } as const;
+
+/**
+ * Describes the dependency that a service's current spec waits for, or returns `undefined` if its
+ * tasks may start. Dependencies order the first start of a version only: once one of its tasks has
+ * been scheduled, restarts and failover do not wait.
+ */
+export function findUnmetDependency(
+  view: SwarmView,
+  service: ServiceRow,
+  slots: Iterable<Slot>,
+): string | undefined {
+  const { DependsOn = [] } = service.spec;
+  if (DependsOn.length === 0 || hasBegun(view, service, slots)) return undefined;
+  for (const dependency of DependsOn) {
+    const progress = getProgress(view, dependency);
+    if (progress === "reached" || (progress !== "waiting" && dependency.Optional === true))
+      continue;
+    const cause = {
+      waiting: "",
+      missing: ", but it does not exist",
+      failed: ", but it has failed",
+    };
+    return `waiting for service ${dependency.Service} to ${GOALS[dependency.Condition]}${cause[progress]}`;
+  }
+  return undefined;
+}
+
+/** Reports whether the current version has been scheduled and not scaled away since. */
+function hasBegun(view: SwarmView, service: ServiceRow, slots: Iterable<Slot>): boolean {
+  const isCurrent = createCurrentTest(view, service);
+  for (const slot of slots) {
+    const task = slot.find(isPlaced);
+    if (task === undefined || !isCurrent(task)) continue;
+    if (shouldTaskRun(task) || task.reason?.by !== "scale") return true;
+  }
+  return false;
+}
+
+/** Returns a predicate for the tasks of a job's current run, or of a service's current spec. */
+function createCurrentTest(view: SwarmView, service: ServiceRow): (task: TaskRow) => boolean {
+  const { job } = service;
+  const matcher = new SpecMatcher(service, (id) => view.nodes.get(id));
+  return (task) =>
+    task.desiredState !== "remove" &&
+    (job === undefined ? matcher.has(task) : task.jobIteration === job.iteration);
+}
+
+function getProgress(
+  view: SwarmView,
+  { Service, Condition }: ServiceDependency,
+): "reached" | "waiting" | "missing" | "failed" {
+  const service = view.services.get(view.idOf("services", Service) ?? "");
+  if (service === undefined) return "missing";
+  const tasks = view.tasksOfService(service.id).filter(createCurrentTest(view, service));
+  const isLost = (task: TaskRow): boolean => isOnLostNode(task, view.nodes.get(task.nodeId));
+  const hasReached = (task: TaskRow): boolean => {
+    const isComplete = task.status.state === "complete";
+    if (Condition === "started") return isComplete || task.status.startedAt !== undefined;
+    if (isComplete) return Condition === "completed" || service.job !== undefined;
+    return Condition === "ready" && shouldTaskRun(task) && isTaskReady(task) && !isLost(task);
+  };
+  const slots = [...groupBySlot(tasks).values()];
+  const behind = slots.filter((slot) => !slot.some(hasReached));
+  const reached = slots.length - behind.length;
+  const required = countRequiredSlots(service, Condition);
+  const isExpected = (slot: Slot): boolean =>
+    isSlotExhausted(slot) || slot.some((task) => shouldTaskRun(task) && !isLost(task));
+  const isReached =
+    required === undefined
+      ? reached > 0 && !behind.some(isExpected) && !isAwaitingUpdate(view, service, slots.length)
+      : reached >= required;
+  if (isReached) return "reached";
+  return behind.some(isSlotExhausted) || hasFailed(service) ? "failed" : "waiting";
+}
+
+/** Returns how many slots must reach a condition, or `undefined` for one on each node. */
+function countRequiredSlots(
+  { spec: { Mode }, job }: ServiceRow,
+  condition: ServiceDependency["Condition"],
+): number | undefined {
+  if (Mode.Global !== undefined || Mode.GlobalJob !== undefined) return undefined;
+  if (Mode.ReplicatedJob === undefined) return Mode.Replicated?.Replicas ?? 1;
+  const completions = job?.completions ?? Mode.ReplicatedJob.TotalCompletions ?? 1;
+  return condition === "completed" ? completions : Math.min(1, completions);
+}
+
+/** Reports whether a global service runs on more nodes than its current spec has reached. */
+function isAwaitingUpdate(view: SwarmView, service: ServiceRow, currentSlots: number): boolean {
+  if (service.job !== undefined) return false;
+  const nodeIds = view
+    .tasksOfService(service.id)
+    .filter((task) => shouldTaskRun(task) && !isOnLostNode(task, view.nodes.get(task.nodeId)))
+    .map(({ nodeId }) => nodeId);
+  return new Set(nodeIds).size > currentSlots;
+}
+
+function hasFailed({ job, updateStatus }: ServiceRow): boolean {
+  const isPaused = updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused";
+  return job?.failedAt !== undefined || (isPaused && updateStatus.awaitsPromotion !== true);
+}

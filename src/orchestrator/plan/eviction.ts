@@ -1,0 +1,20 @@
+import type { TaskRow } from "../../model/index.ts";
+import { hasEnded, shouldTaskRun } from "./states.ts";
+
+/**
+ * Returns a task as stopped by a user. The planner then replaces it in its slot, regardless of the
+ * restart policy. A task that is already stopping is returned unchanged.
+ */
+export function evictTask(task: TaskRow, now: number): TaskRow {
+  if (task.desiredState === "remove" || (!shouldTaskRun(task) && !hasEnded(task))) return task;
+  return {
+    ...task,
+    desiredState: "shutdown",
+    reason: { kind: "stopped", at: now, by: "user", message: "the task was evicted" },
+  };
+}
+
+/** Reports whether a user stopped the task. */
+export function isEvicted({ desiredState, reason }: TaskRow): boolean {
+  return desiredState === "shutdown" && reason?.by === "user";
+}

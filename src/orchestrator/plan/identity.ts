@@ -1,0 +1,80 @@
+import type { TaskRow } from "../../model/index.ts";
+import { checkAvailable } from "./availability.ts";
+import type { ServiceDraft, StopReason } from "./draft.ts";
+import { MAX_NEW_TASKS } from "./limits.ts";
+import { addTask } from "./new-task.ts";
+import { isPlaced } from "./node-loads.ts";
+import type { Slot, SlotKey } from "./service-tasks.ts";
+import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
+
+/**
+ * Reports whether a task holds its slot's identity. Only a report that it has ended, or the removal
+ * of its node, proves that it no longer runs.
+ */
+export function holdsIdentity(draft: ServiceDraft, task: TaskRow): boolean {
+  return (
+    draft.service.spec.Identity !== undefined &&
+    isPlaced(task) &&
+    !hasEnded(task) &&
+    draft.findNode(task.nodeId) !== undefined
+  );
+}
+
+/** Reports whether a slot must get no new task, because another one holds its identity. */
+export function isSlotOccupied(draft: ServiceDraft, slot: Slot): boolean {
+  return slot.some((task) => holdsIdentity(draft, task));
+}
+
+/** Reports whether a slot of an ordered service must wait for a lower slot to become available. */
+export function awaitsLowerSlot(draft: ServiceDraft, number: number): boolean {
+  if (draft.service.spec.Identity !== "ordered" || draft.service.job !== undefined) return false;
+  for (let lower = 1; lower < number; lower++) if (!isUp(draft, draft.slot(lower))) return true;
+  return false;
+}
+
+function isUp(draft: ServiceDraft, slot: Slot): boolean {
+  return isSlotExhausted(slot) || slot.some((task) => checkAvailable(draft, task));
+}
+
+/** Fills exactly the slots from 1 to `replicas`, and removes all higher ones. */
+export function planIdentitySlots(draft: ServiceDraft, replicas: number): void {
+  const isOrdered = draft.service.spec.Identity === "ordered";
+  const surplus = draft.slots().filter(([key]) => Number(key) > replicas);
+  stopSlots(draft, surplus, {
+    by: "scale",
+    message: "the service asks for fewer replicas",
+    remove: true,
+  });
+  let created = 0;
+  for (let number = 1; number <= replicas; number++) {
+    const slot = draft.slot(number);
+    if (!slot.some(shouldTaskRun) && !isSlotExhausted(slot) && !isSlotOccupied(draft, slot)) {
+      if (created++ === MAX_NEW_TASKS) return draft.scheduleReplan(draft.context.now);
+      addTask(draft, {
+        slot: number,
+        desiredState: "running",
+        by: slot[0]?.reason?.by ?? "scale",
+        message: slot[0] === undefined ? "the slot was empty" : `follows task ${slot[0].id}`,
+      });
+    }
+    if (isOrdered && !isUp(draft, slot)) return;
+  }
+}
+
+/**
+ * Stops the tasks of these slots, highest slot first. For an ordered service, a slot stops only
+ * after all higher ones have ended. Finished tasks are changed only if they are to be removed.
+ */
+export function stopSlots(
+  draft: ServiceDraft,
+  slots: readonly (readonly [SlotKey, Slot])[],
+  reason: StopReason,
+): void {
+  const isOrdered = draft.service.spec.Identity === "ordered";
+  for (const [key, slot] of slots.toSorted(([a], [b]) => Number(b) - Number(a) || 0)) {
+    for (const task of slot)
+      if (reason.remove === true || (shouldTaskRun(task) && !hasEnded(task)))
+        draft.stop(task, reason);
+    if (isOrdered && typeof key === "number" && isSlotOccupied(draft, slot)) return;
+  }
+}

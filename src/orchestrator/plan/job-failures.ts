@@ -1,0 +1,34 @@
+import type { TaskRow } from "../../model/index.ts";
+import type { ServiceDraft } from "./draft.ts";
+import type { Slot } from "./service-tasks.ts";
+import { shouldTaskRun } from "./states.ts";
+
+/** Ends a job's run once it has exceeded `MaxFailures`. Returns whether the run has failed. */
+export function enforceFailureLimit(draft: ServiceDraft): boolean {
+  const { job, spec } = draft.service;
+  const limit = spec.Mode.ReplicatedJob?.MaxFailures;
+  if (job === undefined || (limit === undefined && job.failedAt === undefined)) return false;
+  const slots = draft
+    .slots()
+    .map(([, slot]) => slot.filter(({ jobIteration }) => jobIteration === job.iteration));
+  if (job.failedAt === undefined) {
+    const failures = slots.reduce((sum, slot) => sum + countFailures(slot), 0);
+    if (failures <= (limit ?? 0)) return false;
+    draft.changeService({ job: { ...job, failedAt: draft.context.now } });
+  }
+  for (const task of slots.flat())
+    if (shouldTaskRun(task) && task.status.state !== "complete")
+      draft.stop(task, { by: "policy", message: "the job has failed too often" });
+  return true;
+}
+
+/** Counts the failed tasks of a slot, including pruned ones, and the restarts in place. */
+function countFailures(slot: Slot): number {
+  const failed = slot.filter(({ status }) => ["failed", "rejected"].includes(status.state));
+  const tasks = Math.max(failed.length, (failed[0]?.restarts?.count ?? -1) + 1);
+  return slot.reduce((sum, task) => sum + countContainerRestarts(task), tasks);
+}
+
+export function countContainerRestarts({ status }: TaskRow): number {
+  return status.containers?.reduce((sum, { restarts }) => sum + restarts, 0) ?? 0;
+}

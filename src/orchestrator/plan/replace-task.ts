@@ -1,0 +1,30 @@
+import type { TaskReasonBy, TaskRow, TaskState } from "../../model/index.ts";
+import type { ServiceDraft } from "./draft.ts";
+import { addTask } from "./new-task.ts";
+
+/** Stops a task because the service has another version. */
+export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
+  draft.stop(task, {
+    by: getUpdateCause(draft),
+    message: `the service asks for version ${draft.service.specIndex}`,
+  });
+}
+
+/** Adds a task of the current version to the slot of an outdated task. */
+export function addUpdatedTask(
+  draft: ServiceDraft,
+  outdated: TaskRow,
+  desiredState: TaskState,
+): void {
+  addTask(draft, {
+    slot: outdated.slot,
+    nodeId: outdated.slot === 0 ? outdated.nodeId : "",
+    desiredState,
+    by: getUpdateCause(draft),
+    message: `follows task ${outdated.id} with version ${draft.service.specIndex} of the service`,
+  });
+}
+
+function getUpdateCause({ service }: ServiceDraft): TaskReasonBy {
+  return service.updateStatus?.state === "rollback_started" ? "rollback" : "update";
+}

@@ -1,0 +1,47 @@
+import {
+  type ContainerSpec,
+  type ContainerStatus,
+  type ContainerWaitReason,
+  listContainers,
+  type TaskRow,
+} from "../../../model/index.ts";
+
+const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
+  creating: "is being created",
+  "image-missing": "waits for an image that is not on the node",
+  "image-pull-failed": "cannot pull its image",
+  "invalid-config": "has an invalid configuration",
+  "start-failed": "failed to start",
+  backoff: "waits to be restarted",
+};
+
+/** Describes the containers of a task that wait, fail a probe or have restarted. */
+export function describeContainers({ spec, status }: TaskRow): readonly string[] {
+  const specs = listContainers(spec);
+  return (status.containers ?? []).flatMap((container, position) => {
+    const parts = [describeState(container, specs[position]), describeRestarts(container)];
+    const text = parts.filter((part) => part !== "").join(" and ");
+    return text === "" ? [] : [`container ${container.name} ${text}`];
+  });
+}
+
+function describeState(container: ContainerStatus, spec: ContainerSpec | undefined): string {
+  const { state, reason, message, started, ready } = container;
+  const detail = message === undefined || message === "" ? "" : ` (${message})`;
+  if (state === "waiting") return reason === undefined ? "" : `${WAIT_REASONS[reason]}${detail}`;
+  if (state === "exited") return "";
+  if (!started && spec?.Probes?.Startup !== undefined)
+    return `has not passed its startup probe${detail}`;
+  return !ready && spec?.Probes?.Readiness !== undefined
+    ? `fails its readiness probe${detail}`
+    : "";
+}
+
+function describeRestarts({ restarts, lastExit }: ContainerStatus): string {
+  const count = `has restarted ${restarts} ${restarts === 1 ? "time" : "times"}`;
+  if (lastExit === undefined || (lastExit.code === 0 && restarts === 0))
+    return restarts === 0 ? "" : count;
+  const cause = lastExit.outOfMemory === true ? "out of memory" : lastExit.message;
+  const exit = `last exited with code ${lastExit.code}${cause ? ` (${cause})` : ""}`;
+  return restarts === 0 ? exit : `${count}, ${exit}`;
+}

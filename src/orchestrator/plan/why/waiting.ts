@@ -1,0 +1,42 @@
+import type { ServiceRow, TaskRow } from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { findUnmetDependency } from "../dependencies.ts";
+import { isPlaced } from "../node-loads.ts";
+import { groupBySlot } from "../service-tasks.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
+import { describeContainers } from "./containers.ts";
+
+/** Lists what holds a service back, other than the lack of a suitable node. */
+export function listServiceObstacles(
+  view: SwarmView,
+  service: ServiceRow,
+  tasks: readonly TaskRow[],
+): readonly string[] {
+  const { spec, job } = service;
+  if (spec.Suspended === true) return ["the service is suspended"];
+  if (job?.failedAt !== undefined) return ["the job has failed too often and starts no more tasks"];
+  const slots = groupBySlot(tasks);
+  const active = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task));
+  const unready = active.filter((task) => isRunning(task) && task.status.ready === false);
+  const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
+  const isShortOfReplicas = active.length < (spec.Mode.Replicated?.Replicas ?? 0);
+  return [
+    findUnmetDependency(view, service, slots.values()),
+    unready.length > 0 && `${unready.length} ${unready.length === 1 ? "is" : "are"} not ready`,
+    troubled.flatMap(describeContainers)[0],
+    spec.Identity === "ordered" &&
+      isShortOfReplicas &&
+      "each replica starts when all lower ones are ready and its previous task has ended",
+  ].filter((text) => typeof text === "string");
+}
+
+/** Returns how to free a slot whose identity is held by a task on a node that is down. */
+export function suggestIdentityFix(view: SwarmView, task: TaskRow): readonly string[] {
+  const node = view.nodes.get(task.nodeId);
+  if (node?.status.state !== "down" || !isPlaced(task) || hasEnded(task)) return [];
+  if (view.services.get(task.serviceId)?.spec.Identity === undefined) return [];
+  const name = node.description?.Hostname || node.id;
+  return [
+    `The task may still be running, so it is not replaced. Bring ${name} back or, if it is switched off, run: kvorum node rm ${name}`,
+  ];
+}

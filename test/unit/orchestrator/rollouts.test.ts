@@ -1,0 +1,217 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { hasEnded } from "../../../src/orchestrator/plan/index.ts";
+import {
+  budget,
+  countReady,
+  createSwarm,
+  evict,
+  explain,
+  listActive,
+  listImagesBySlot,
+  replicas,
+  SECOND,
+  template,
+  updateConfig,
+} from "./support/workloads.ts";
+
+describe("readiness", () => {
+  it("is stored with the time of each change, and explained", async () => {
+    let isReady = false;
+    await using swarm = createSwarm(1, { ready: () => isReady });
+    const timing = {
+      InitialDelay: 0,
+      Interval: 1,
+      Timeout: 1,
+      SuccessThreshold: 1,
+      FailureThreshold: 1,
+    };
+    const Probes = { Readiness: { ...timing, Tcp: { Port: 80 } } };
+    swarm.addService("app", { TaskTemplate: template({ ContainerSpec: { Probes } }) });
+    await swarm.run(1_000);
+    assert.equal(listActive(swarm, "app")[0]?.status.readyChangedAt, undefined);
+    assert.match(explain(swarm, "app"), /1 is not ready; container main fails its readiness probe/);
+    for (isReady of [true, false, true]) {
+      await swarm.run(50);
+      const { ready, readyChangedAt } = listActive(swarm, "app")[0]?.status ?? {};
+      assert.deepEqual([ready, readyChangedAt], [isReady, swarm.clock.wall()]);
+    }
+  });
+
+  it("is stored when only a container has restarted", async () => {
+    let restarts = 0;
+    await using swarm = createSwarm(1, { restarts: () => restarts });
+    swarm.addService("app");
+    await swarm.run(1_000);
+    const before = listActive(swarm, "app")[0]?.status.readyChangedAt;
+    restarts = 2;
+    await swarm.run(100);
+    assert.match(explain(swarm, "app"), /container main has restarted 2 times/);
+    assert.equal(listActive(swarm, "app")[0]?.status.readyChangedAt, before);
+  });
+
+  for (const config of [updateConfig({ Order: "start-first" }), budget(1, 0)]) {
+    it(`delays a ${config.Budget ? "surge" : "start-first"} handover by MinReady`, async () => {
+      await using swarm = createSwarm(2);
+      const UpdateConfig = { ...config, MinReady: 3 * SECOND };
+      swarm.addService("app", { TaskTemplate: template(), UpdateConfig });
+      await swarm.run(5_000);
+      swarm.setImage("app", "app:2");
+      await swarm.run(3_500);
+      assert.deepEqual(swarm.images("app"), ["app:1", "app:2"]);
+      await swarm.run(1_000);
+      assert.deepEqual(swarm.images("app"), ["app:2"]);
+    });
+  }
+
+  it("decides which replicas are scaled away", async () => {
+    await using swarm = createSwarm(3, { ready: ({ slot }) => slot !== 1 });
+    swarm.addService("app", replicas(3));
+    await swarm.run(1_000);
+    swarm.setService("app", replicas(2));
+    await swarm.run(500);
+    assert.equal(countReady(swarm, "app"), 2);
+  });
+});
+
+describe("an update with a budget", () => {
+  for (const [surge, unavailable] of [
+    [1, 0],
+    [0, 1],
+    [2, 1],
+    [0, 3],
+  ] as const) {
+    for (const Mode of [replicas(5).Mode, { Global: {} }]) {
+      it(`uses exactly ${surge} extra and ${unavailable} unavailable tasks in mode ${Object.keys(Mode)}`, async () => {
+        await using swarm = createSwarm(5);
+        swarm.addService("app", {
+          Mode,
+          TaskTemplate: template(),
+          UpdateConfig: budget(surge, unavailable),
+        });
+        await swarm.run(1_500);
+        swarm.setImage("app", "app:2");
+        let [most, fewest] = [5, 5];
+        await swarm.run(7_000, () => {
+          most = Math.max(most, listActive(swarm, "app").length);
+          fewest = Math.min(fewest, countReady(swarm, "app"));
+        });
+        assert.deepEqual([most, fewest], [5 + surge, 5 - unavailable]);
+        assert.deepEqual(swarm.images("app"), Array(5).fill("app:2"));
+        assert.equal(swarm.service("app").updateStatus?.state, "completed");
+      });
+    }
+  }
+
+  for (const fix of ["a new version", "a rollback"]) {
+    it(`waits without a deadline, until ${fix} replaces the unready tasks`, async () => {
+      await using swarm = createSwarm(2);
+      const Labels = { "kvorum.update.deadline": "1s" };
+      swarm.addService("app", {
+        ...replicas(3),
+        Labels,
+        TaskTemplate: template(),
+        UpdateConfig: budget(1, 1),
+      });
+      await swarm.run(1_500);
+      swarm.setImage("app", "broken");
+      await swarm.run(5_000);
+      assert.deepEqual(swarm.images("app"), ["app:1", "app:1", "broken", "broken"]);
+      assert.equal(swarm.service("app").updateStatus?.state, "updating");
+      if (fix === "a rollback") swarm.rollBack("app");
+      else swarm.setImage("app", "app:3");
+      await swarm.run(5_000, () => assert(countReady(swarm, "app") >= 2));
+      assert.deepEqual(
+        swarm.images("app"),
+        Array(3).fill(fix === "a rollback" ? "app:1" : "app:3"),
+      );
+      assert.match(swarm.service("app").updateStatus?.state ?? "", /completed/);
+    });
+  }
+
+  it("keeps the old task while its replacement fails or does not fit", async () => {
+    await using swarm = createSwarm(1, {
+      prepares: ({ spec }) => spec.ContainerSpec?.Image !== "broken",
+    });
+    const reserve = (gib: number) => ({
+      Resources: { Reservations: { MemoryBytes: gib * 2 ** 30 } },
+    });
+    swarm.addService("app", { TaskTemplate: template(reserve(3)), UpdateConfig: budget(1, 0) });
+    await swarm.run(1_500);
+    swarm.setImage("app", "broken");
+    await swarm.run(7_000, () => assert.equal(countReady(swarm, "app"), 1));
+    swarm.setService("app", { TaskTemplate: template(reserve(6)) });
+    await swarm.run(2_000, () => assert.equal(countReady(swarm, "app"), 1));
+  });
+
+  it("replaces tasks when only the placement changes", async () => {
+    await using swarm = createSwarm(1);
+    swarm.addService("app", { TaskTemplate: template(), UpdateConfig: budget(1, 0) });
+    await swarm.run(1_500);
+    const Placement = { Constraints: ["node.id==n1"] };
+    swarm.setService("app", { TaskTemplate: template({ Placement }) });
+    await swarm.run(1_500);
+    assert.deepEqual(
+      listActive(swarm, "app").map(({ spec }) => spec.Placement),
+      [Placement],
+    );
+  });
+
+  it("creates no task until all old ones have ended, with Recreate", async () => {
+    await using swarm = createSwarm(2, { stopMs: 2_000 });
+    swarm.addService("app", {
+      ...replicas(3),
+      TaskTemplate: template(),
+      UpdateConfig: updateConfig({ Recreate: true }),
+    });
+    await swarm.run(1_500);
+    swarm.setImage("app", "app:2");
+    await swarm.run(4_000, () => {
+      const live = swarm.tasks("app").filter((task) => !hasEnded(task));
+      assert(new Set(live.map(({ specIndex }) => specIndex)).size <= 1);
+    });
+    assert.deepEqual(swarm.images("app"), Array(3).fill("app:2"));
+    assert.equal(swarm.service("app").updateStatus?.state, "completed");
+  });
+
+  for (const [name, config, expected] of [
+    ["its old version below the partition", { Partition: 2 }, ["app:1", "app:1", "app:2"]],
+    ["the new version in a manual update", { Manual: true }, ["app:2", "app:1", "app:1"]],
+  ] as const) {
+    it(`gives an evicted slot ${name}`, async () => {
+      await using swarm = createSwarm(2);
+      swarm.addService("app", {
+        ...replicas(3),
+        Identity: "parallel",
+        TaskTemplate: template(),
+        UpdateConfig: updateConfig(config),
+      });
+      await swarm.run(1_500);
+      swarm.setImage("app", "app:2");
+      await swarm.run(2_000);
+      evict(swarm, listActive(swarm, "app")[0]);
+      await swarm.run(2_000);
+      assert.deepEqual(listImagesBySlot(swarm, "app"), expected);
+      swarm.setService("app", { UpdateConfig: updateConfig({}) });
+      await swarm.run(4_000);
+      assert.deepEqual(swarm.images("app"), Array(3).fill("app:2"));
+    });
+  }
+});
+
+describe("an evicted task", () => {
+  it("is replaced in its slot while it stops, regardless of the restart policy", async () => {
+    await using swarm = createSwarm(2, { stopMs: 9_000, ready: ({ slot }) => slot !== 1 });
+    const TaskTemplate = template({ RestartPolicy: { Condition: "none" } });
+    swarm.addService("app", { ...replicas(3), TaskTemplate, UpdateConfig: budget(1, 0) });
+    await swarm.run(1_000);
+    swarm.setService("app", replicas(2));
+    await swarm.run(100);
+    evict(swarm, listActive(swarm, "app")[1]);
+    await swarm.run(600);
+    assert.deepEqual(
+      swarm.running("app").map((text) => text[0]),
+      ["2", "3"],
+    );
+  });
+});

@@ -5,7 +5,15 @@ import { formatCommandList } from "./usage.ts";
 
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Run a cluster": ["agent", "init", "swarm", "node", "members", "join", "leave", "force-leave"],
-  "Deploy and run workloads": ["service", "stack", "secret", "config", "network", "why"],
+  "Deploy and run workloads": [
+    "service",
+    "stack",
+    "kubeconfig",
+    "secret",
+    "config",
+    "network",
+    "why",
+  ],
   "Store and coordinate": ["kv", "lock", "watch", "event", "exec"],
   "Discover services": ["services", "catalog", "maint", "rtt"],
   "Secure a cluster": ["acl", "login", "logout", "tls", "keygen", "keyring"],

@@ -65,6 +65,7 @@ export * from "./workload/calls.ts";
 export * from "./workload/capabilities.ts";
 export type * from "./workload/container.ts";
 export * from "./workload/control.ts";
+export * from "./workload/control-methods.ts";
 export {
   type ExpansionContext,
   expandContainerSpec,

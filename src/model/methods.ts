@@ -73,7 +73,7 @@ import {
 } from "./schemas.ts";
 import type { Session } from "./session.ts";
 import type { TxnResponse } from "./txn.ts";
-import type { ApplyResult, NamespaceContents } from "./workload/apply.ts";
+import type { NamespaceContents } from "./workload/apply.ts";
 import type {
   Assignments,
   EngineRequest,
@@ -84,10 +84,9 @@ import type {
   NodeNetworks,
   NodeReport,
 } from "./workload/calls.ts";
-import type { ControlResult } from "./workload/control.ts";
+import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
 import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
-import { applyRequestSchema } from "./workload/schemas/objects.ts";
 import type { TrafficChanges } from "./workload/traffic.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
@@ -376,15 +375,12 @@ export const RPC_METHODS = {
    */
   "Acl.Resolve": defineReadMethod({ datacenter: text }, returns<TokenGrants>()),
 
-  /** Creates, updates and removes workload objects in one transaction. */
-  "Workload.Apply": defineWriteMethod(
-    { apply: applyRequestSchema },
-    returns<ControlResult<ApplyResult>>(),
-  ),
+  ...CONTROL_METHODS,
   "Workload.List": defineReadMethod({ namespace: text }, returns<NamespaceContents>()),
 
   /**
-   * Handles a cluster-level Docker Engine API request. Request errors are returned in the response.
+   * Handles a cluster-level Docker Engine API request. Agents use it for reads, and for writes if
+   * either side predates the control methods. Request errors are returned in the response.
    */
   "Swarm.Request": defineWriteMethod({ request: engineRequest }, returns<EngineResponse>()),
   /**

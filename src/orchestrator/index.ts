@@ -1,4 +1,6 @@
 export type { ClusterOptions } from "./bootstrap.ts";
 export { diffClusterEvents, watchClusterEvents, watchSwarmTables } from "./cluster-events.ts";
-export { listNetworks } from "./control/index.ts";
-export { createOrchestrator } from "./orchestrator.ts";
+export * from "./control/index.ts";
+export { getNextRunTime } from "./next-run.ts";
+export { createOrchestrator, type EngineAdapterFactory, type NodePorts } from "./orchestrator.ts";
+export { TimeSlicer } from "./time-slicer.ts";

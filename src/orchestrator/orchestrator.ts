@@ -6,7 +6,7 @@ import { NodeAdmissionQueue } from "./admissions.ts";
 import { NetworkAttachmentManager } from "./attachments.ts";
 import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
-import { createSwarmRequestHandler, handleApply } from "./control/index.ts";
+import { handleControlRequest } from "./control/index.ts";
 import { Controllers } from "./controllers.ts";
 import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
@@ -14,13 +14,34 @@ import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./traffic-directory.ts";
 
+/** Reports the status of published ports on nodes. */
+export interface NodePorts {
+  /**
+   * Returns why a port such as `8080/tcp` is not open on a node, or an empty string if no error is
+   * known.
+   */
+  getPortError(nodeId: string, port: string): string;
+}
+
+/** Creates the handler of `Swarm.Request`. The Docker front end, a higher layer, provides it. */
+export type EngineAdapterFactory = (leader: {
+  readonly context: OrchestratorContext;
+  readonly ports: NodePorts;
+  readonly control: OrchestratorService["control"];
+}) => OrchestratorService["request"];
+
+function rejectEngineRequest(): never {
+  throw new KvorumError("internal", "This server does not serve the Docker API");
+}
+
 /**
- * Creates the leader's orchestrator: controllers, Engine API handlers, node admission and status
+ * Creates the leader's orchestrator: controllers, control methods, node admission and status
  * reports.
  */
 export function createOrchestrator(
   context: OrchestratorContext,
   options: ClusterOptions = {},
+  createEngineAdapter: EngineAdapterFactory = () => rejectEngineRequest,
 ): OrchestratorService {
   // Serialize write requests, so that no other request writes between validation and commit.
   const requests = new SerialQueue(MAX_WAITING_REQUESTS);
@@ -43,7 +64,9 @@ export function createOrchestrator(
         throw new KvorumError("not-leader", "The new leader is not ready yet");
       return handler(...args);
     };
-  const handle = createSwarmRequestHandler(context, traffic);
+  const control: OrchestratorService["control"] = onceReady((method, request, checkHost) =>
+    requests.run(() => handleControlRequest(context, method, request, checkHost)),
+  );
   return {
     publishLogs: (session, chunks) => logs.push(session, chunks),
     takeLogs: (request) => logs.take(request),
@@ -63,15 +86,8 @@ export function createOrchestrator(
       watchCaRotation(context, term);
       controllers.start(term);
     },
-    // Reads bypass the queue.
-    request: onceReady((request, checkHost) =>
-      request.method === "GET"
-        ? handle(request, checkHost)
-        : requests.run(() => handle(request, checkHost)),
-    ),
-    apply: onceReady((request, checkHost) =>
-      requests.run(() => handleApply(context, request, checkHost)),
-    ),
+    control,
+    request: onceReady(createEngineAdapter({ context, ports: traffic, control })),
     // A leader that is still catching up would treat unapplied tasks as deleted and drop their
     // reports.
     report: onceReady((report) => reports.take(report)),

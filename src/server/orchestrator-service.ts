@@ -1,9 +1,10 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
-  ApplyRequest,
-  ApplyResult,
+  ControlMethod,
+  ControlRequest,
   ControlResult,
+  ControlValue,
   EngineRequest,
   EngineResponse,
   NodeAdmissionRequest,
@@ -32,7 +33,11 @@ export interface OrchestratorService {
   start(term: Scope): void | Promise<void>;
   /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
   request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
-  apply(request: ApplyRequest, checkHost?: () => void): Promise<ControlResult<ApplyResult>>;
+  control<M extends ControlMethod>(
+    method: M,
+    request: ControlRequest<M>,
+    checkHost?: () => void,
+  ): Promise<ControlResult<ControlValue<M>>>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
   admit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult>;
   /**

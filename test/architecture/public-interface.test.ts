@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ROUTES } from "../../src/api/consul/routes/index.ts";
+import { READ_ROUTES, WRITE_ROUTES } from "../../src/api/docker/swarm/routes.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { ROOT_CONFIG_SCHEMA as SETTINGS } from "../../src/daemon/config/schema/root.ts";
-import { SWARM_ROUTE_HANDLERS } from "../../src/orchestrator/control/handle.ts";
 import { ROOT, readProjectFile } from "./files.ts";
 import {
   listCommands,
@@ -17,7 +17,7 @@ const RELEASED = readProjectFile("test/architecture/released-interface.txt").spl
 
 const CURRENT: Readonly<Record<string, () => readonly string[] | Promise<readonly string[]>>> = {
   route: () => listRoutes(ROUTES),
-  "engine-route": () => listEngineRoutes(SWARM_ROUTE_HANDLERS),
+  "engine-route": () => listEngineRoutes({ ...READ_ROUTES, ...WRITE_ROUTES }),
   setting: () => listSettings(SETTINGS),
   command: () => listCommands(COMMANDS),
   export: () => listExports(ROOT),

@@ -6,6 +6,8 @@ import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
 import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
 import { parseJsonBody } from "../../src/api/docker/body.ts";
+import { decodeGoJson } from "../../src/api/docker/swarm/shapes/go-schema.ts";
+import { serviceSpec } from "../../src/api/docker/swarm/shapes/service.ts";
 import { parseEngineTarget } from "../../src/api/docker/target.ts";
 import {
   encodeDockerFrame,
@@ -19,8 +21,6 @@ import {
   encodeCheckDefinition,
   encodeServiceDefinition,
 } from "../../src/model/index.ts";
-import { decodeGoJson } from "../../src/orchestrator/control/shapes/go-schema.ts";
-import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
 import { assertSame, tryParse } from "./assertions.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 

@@ -48,8 +48,8 @@ export interface SwarmNodeApi {
    * absent, access is allowed.
    */
   checkHost?(access: "read" | "write"): Promise<void>;
-  /** Like `checkHost`, for reading cluster events or changing this node's swarm membership. */
-  checkSwarm?(action: "events" | "membership"): Promise<void>;
+  /** Like `checkHost`, for reading cluster events, or changing this node's membership or the swarm. */
+  checkSwarm?(action: "events" | "membership" | "change"): Promise<void>;
   /**
    * Returns the token's accessor ID for the audit log, or an empty string if the token is unknown.
    * Absent if ACLs are disabled.

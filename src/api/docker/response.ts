@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
 import { type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { isOlderApiVersion } from "./api-version.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
+import { isOlderApiVersion } from "./swarm/index.ts";
 
 /** The first API version with JSON error bodies. Earlier versions use plain text. */
 const JSON_ERRORS_VERSION = "1.24";

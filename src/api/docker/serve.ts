@@ -2,7 +2,6 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { isOlderApiVersion } from "./api-version.ts";
 import { waitForIndex } from "./blocking-query.ts";
 import { parseJsonBody, readRequestBody } from "./body.ts";
 import {
@@ -29,6 +28,7 @@ import type { ApiServerInfo, NodeEngine } from "./node-engine.ts";
 import { proxyToEngine } from "./proxy.ts";
 import { apiHeaders, engineApiError, sendEngineResponse } from "./response.ts";
 import { isContainerStart, startContainer } from "./start-container.ts";
+import { isOlderApiVersion } from "./swarm/index.ts";
 import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
 import { type EngineRequestTarget, parseEngineTarget } from "./target.ts";
 import { hasIsTaskFilter, listContainersWithTaskFilter } from "./task-containers.ts";

@@ -1,3 +1,4 @@
+import { createEngineAdapter } from "../../api/docker/swarm/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { createOrchestrator } from "../../orchestrator/index.ts";
@@ -200,7 +201,7 @@ async function startWithMembership(
     swarmState,
     config: await readConfig(),
     readConfig,
-    orchestrator: (context) => createOrchestrator(context, founding),
+    orchestrator: (context) => createOrchestrator(context, founding, createEngineAdapter),
   });
 }
 

@@ -1,7 +1,7 @@
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
+import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Backend, EngineRequest, EngineResponse } from "../../model/index.ts";
-import { listNetworks } from "../../orchestrator/index.ts";
 import { withToken } from "../roles/index.ts";
 import { catchRequestErrors } from "./errors.ts";
 import { initSwarm } from "./init.ts";
@@ -31,6 +31,9 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: async (request) => {
       const response = await forwardToLeader(node.agent, { backend: backend(), request, token });
+      // The leader never sees a malformed write, and a missing permission takes precedence.
+      if (request.method !== "GET" && response.status >= 400)
+        await node.agent.access?.checkSwarm(token, "change");
       if (isUnlockKeyRequest(request)) await node.syncUnlockKey();
       return response;
     },
@@ -63,7 +66,7 @@ async function forwardToLeader(
   }: { readonly backend: Backend; readonly request: EngineRequest; readonly token: string },
 ): Promise<EngineResponse> {
   try {
-    return await backend.call("Swarm.Request", { request, options: WRITE });
+    return await sendSwarmRequest(backend, request, WRITE);
   } catch (error) {
     const isList = request.method === "GET" && request.path === "/networks";
     if (
@@ -76,6 +79,7 @@ async function forwardToLeader(
     await agent.access?.checkSwarm(token, "events"); // the same permission as any other swarm read
     return listNetworks({
       view: agent.state.swarm.view(),
+      request,
       query: new URLSearchParams(request.query),
     });
   }

@@ -140,7 +140,7 @@ export interface HostAccess {
    * Like `checkHost`, for actions that do not go through the leader: reading cluster events, and
    * creating, joining or leaving a swarm.
    */
-  checkSwarm(token: string, action: "events" | "membership"): Promise<void>;
+  checkSwarm(token: string, action: "events" | "membership" | "change"): Promise<void>;
   /** Returns a token's accessor ID, or an empty string if it cannot be resolved. */
   accessorId(token: string): Promise<string>;
 }

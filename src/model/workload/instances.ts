@@ -79,3 +79,8 @@ export function mapTaskContainers(
     ...(sidecars && { Sidecars: sidecars.map(change) }),
   };
 }
+
+/** Returns the task spec without registry credentials. */
+export function omitCredentials(task: TaskSpec): TaskSpec {
+  return mapTaskContainers(task, ({ PullOptions: _credentials, ...container }) => container);
+}

@@ -1,10 +1,17 @@
 import { findInvalidBase64Offset } from "../../lib/util/base64.ts";
-import { type ConfigRow, ControlError, newSwarmId, type SecretSpec } from "../../model/index.ts";
+import {
+  type ConfigRow,
+  ControlError,
+  type ControlRequest,
+  newSwarmId,
+  type SecretSpec,
+} from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { invalidSpecError } from "./errors.ts";
+import { invalidSpecError, notFound, outOfSequenceError } from "./errors.ts";
 import { MAX_CONFIG_BYTES, MAX_SECRET_BYTES } from "./limits.ts";
 import { validateSecretOrConfigName } from "./names.ts";
-import { listRows } from "./references.ts";
+import { checkOwner } from "./ownership.ts";
+import { listRows, resolveReference } from "./references.ts";
 import { listEntryReferences, listFileReferences } from "./services/dependencies.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -62,4 +69,38 @@ export function describeDataUse(
     ({ spec }) => kind === "secret" && spec.Tls?.some(({ Secret }) => Secret === Name),
   );
   return route && `secret '${Name}' is in use by route ${route.spec.Name}`;
+}
+
+/**
+ * Finds a secret or config by ID, name in any letter case, or ID prefix. Objects with entries are
+ * not found, because only their owner may see them.
+ */
+export function findData(view: SwarmView, kind: DataKind, target: string): ConfigRow {
+  const rows = view[`${kind}s`];
+  const row = resolveReference<ConfigRow>(kind, rows, target, (name) =>
+    [rows.get(view.idOf(`${kind}s`, name) ?? "")].filter((named) => named !== undefined),
+  );
+  if (row.spec.Entries !== undefined) throw notFound(`${kind} ${target} not found`);
+  return row;
+}
+
+export function updateDataLabels(
+  tx: Transaction,
+  kind: DataKind,
+  { target, version, name, data, labels }: ControlRequest<"Secret.Update">,
+): void {
+  const { id, spec, modifyIndex } = findData(tx.view, kind, target);
+  checkOwner(kind, spec);
+  if (name !== spec.Name || (data !== undefined && data !== spec.Data))
+    throw invalidSpecError("only updates to Labels are allowed");
+  if (version !== modifyIndex) throw outOfSequenceError();
+  tx.put(`${kind}s`, { id, spec: { ...spec, Labels: labels } });
+}
+
+export function removeData(tx: Transaction, kind: DataKind, target: string): void {
+  const row = findData(tx.view, kind, target);
+  checkOwner(kind, row.spec);
+  const use = describeDataUse(tx.view, kind, row);
+  if (use !== undefined) throw invalidSpecError(use);
+  tx.remove(`${kind}s`, row.id);
 }

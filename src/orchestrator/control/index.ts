@@ -1,5 +1,17 @@
-export { createSwarmRequestHandler } from "./handle.ts";
+export { requireCluster } from "./cluster.ts";
+export { findData } from "./data.ts";
+export { badRequest, notFound } from "./errors.ts";
+export { handleControlRequest } from "./handlers.ts";
 export { createDefaultNetworks } from "./networks/defaults.ts";
-export { listNetworks } from "./networks/read.ts";
+export { getManagers, type Managers } from "./nodes.ts";
+export { planRebalance } from "./rebalance.ts";
+export {
+  findNode,
+  findService,
+  findTask,
+  formatTaskName,
+  getNodeHostname,
+  listRows,
+  requireNetwork,
+} from "./references.ts";
 export { DEFAULT_SWARM_SPEC } from "./swarm-spec.ts";
-export { handleApply } from "./workload.ts";

@@ -20,17 +20,10 @@ export const MAX_ATTEMPTS = 20;
 export const MAX_SECRET_BYTES = 500 * 1024;
 export const MAX_CONFIG_BYTES = 1000 * 1024;
 /**
- * Maximum number of unknown fields to warn about individually. More than this usually share one
- * cause.
- */
-export const MAX_WARNINGS = 10;
-/**
  * Maximum number of banned agents to remember. The oldest entries are evicted, as those agents are
  * likely long gone.
  */
 export const MAX_REMOVED_AGENTS = 1_000;
-/** Number of list rows serialized per step, which takes well under a millisecond. */
-export const LIST_CHUNK_ROWS = 16;
 /**
  * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
  * in the cluster row.

@@ -1,45 +1,36 @@
-import type { ServiceRow } from "../../model/index.ts";
+import type { ControlRequest, RebalancePlan } from "../../model/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { buildResponse, type SwarmRequestContext, type SwarmRouteHandler } from "./call.ts";
+import { checkOwner } from "./ownership.ts";
 import { findService, listRows } from "./references.ts";
+import type { Transaction } from "./transaction.ts";
 
 /**
- * Handles `GET /swarm/rebalance`: lists the tasks that would move to balance the nodes. The
- * repeatable `service` parameter selects services; the default is all.
+ * Lists the tasks that would move to balance the nodes. Without targets, it considers all services
+ * that Kubernetes does not manage.
  */
-export const previewRebalance: SwarmRouteHandler = async (call) =>
-  buildResponse(200, await buildRebalancePlan(call, selectServices(call)));
-
-/**
- * Handles `POST /swarm/rebalance`: starts moving tasks, one per service at a time, and returns the
- * plan.
- */
-export const startRebalance: SwarmRouteHandler = async (call) => {
-  const services = selectServices(call);
-  const plan = await buildRebalancePlan(call, services);
-  const names = new Set(plan.moves.map(({ service }) => service));
-  const rebalanceAt = call.context.platform.clock.wall();
-  for (const row of services.filter(({ spec }) => names.has(spec.Name)))
-    call.tx.put("services", { ...omitStoreMetadata(row), rebalanceAt });
-  return buildResponse(200, plan);
-};
-
-function selectServices({ view, query }: SwarmRequestContext): readonly ServiceRow[] {
-  const names = query.getAll("service");
-  return names.length === 0
-    ? listRows(view.services)
-    : [...new Set(names.map((name) => findService(view, name)))];
+export async function planRebalance(
+  { view, context }: { readonly view: SwarmView; readonly context: OrchestratorContext },
+  targets: readonly string[],
+): Promise<RebalancePlan> {
+  const services =
+    targets.length === 0
+      ? listRows(view.services).filter(({ spec }) => spec.Owner?.FrontEnd !== "kubernetes")
+      : targets.map((target) => findService(view, target));
+  for (const { spec } of services) checkOwner("service", spec);
+  const ids = [...new Set(services.map(({ id }) => id))];
+  return new TimeSlicer(context.platform.clock).drive(previewRebalancing(view, ids));
 }
 
-function buildRebalancePlan(
-  { view, context }: SwarmRequestContext,
-  services: readonly ServiceRow[],
-) {
-  return new TimeSlicer(context.platform.clock).drive(
-    previewRebalancing(
-      view,
-      services.map(({ id }) => id),
-    ),
-  );
+/** Starts moving tasks, one per service at a time, and returns the plan. */
+export async function startRebalance(
+  tx: Transaction,
+  { targets }: ControlRequest<"Service.Rebalance">,
+): Promise<RebalancePlan> {
+  const plan = await planRebalance(tx, targets);
+  for (const name of new Set(plan.moves.map(({ service }) => service)))
+    tx.put("services", { ...omitStoreMetadata(findService(tx.base, name)), rebalanceAt: tx.now });
+  return plan;
 }

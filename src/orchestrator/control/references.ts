@@ -102,3 +102,17 @@ export function findByName<Kind extends ObjectKind>(
   const row = view[table].get(view.idOf(table, name) ?? "");
   return row?.spec.Name === name ? (row as SwarmRows[`${Kind}s`]) : undefined;
 }
+
+export function requireNetwork(view: SwarmView, text: string): NetworkRow {
+  const network = findNetwork(view, text);
+  if (network === undefined) throw notFound(`network ${text} not found`);
+  return network;
+}
+
+/**
+ * Returns whether `version` includes the latest user change. Later writes by the planner do not
+ * make it stale.
+ */
+export function isCurrentVersion(row: ServiceRow | NodeRow, version: number): boolean {
+  return version > (row.changedOn ?? 0) && version >= row.createIndex && version <= row.modifyIndex;
+}

@@ -26,6 +26,8 @@ export class Transaction {
   readonly #unapplied: SwarmChange[] = [];
   readonly #commitHooks: (() => Promise<void>)[] = [];
   #view: SwarmView;
+  /** If set, the changes are validated and authorized, but not written. */
+  isDryRun = false;
 
   constructor(context: OrchestratorContext) {
     this.context = context;
@@ -72,7 +74,7 @@ export class Transaction {
 
   /** Writes all changes atomically. Returns false if a concurrent write changed one of the rows. */
   async commit(): Promise<boolean> {
-    if (this.#changes.size === 0) return true;
+    if (this.isDryRun || this.#changes.size === 0) return true;
     const { conflicts } = await this.context.write([...this.#changes.values()], { whole: true });
     if (conflicts.length > 0) return false;
     for (const hook of this.#commitHooks) await hook();
@@ -112,14 +114,14 @@ export class Transaction {
 /** Runs `decide` and commits its changes. After a conflict, runs it again on the new state. */
 export async function runTransaction<T>(
   context: OrchestratorContext,
-  { checkHost, dryRun = false }: { checkHost: HostCheck | undefined; dryRun?: boolean },
+  checkHost: HostCheck | undefined,
   decide: (tx: Transaction) => T | Promise<T>,
 ): Promise<T> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const tx = new Transaction(context);
     const result = await decide(tx);
     tx.authorize(checkHost);
-    if (dryRun || (await tx.commit())) return result;
+    if (await tx.commit()) return result;
   }
   throw outOfSequenceError();
 }

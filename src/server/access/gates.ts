@@ -1,6 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type EngineRequest,
+  forEachControlMethod,
   LOGS_EVENT,
   type MethodName,
   type PreparedQuery,
@@ -209,7 +210,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
-  "Workload.Apply": operatorWrite, // the orchestrator also checks the `host` rule
+  // The orchestrator also checks the `host` rule, against the rows that it is about to write.
+  ...forEachControlMethod(() => operatorWrite),
   "Workload.List": operatorRead,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.

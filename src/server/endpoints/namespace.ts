@@ -1,12 +1,11 @@
 import {
-  mapTaskContainers,
   type NamespaceContents,
   OBJECT_KINDS,
   type Ownership,
+  omitCredentials,
   type SecretRow,
   type ServiceRow,
   type ServiceSpec,
-  type TaskSpec,
 } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 
@@ -51,8 +50,4 @@ function redactService(row: ServiceRow): ServiceRow {
     previousSpec: row.previousSpec && redact(row.previousSpec),
     versions: row.versions.map((version) => ({ ...version, spec: redact(version.spec) })),
   };
-}
-
-function omitCredentials(task: TaskSpec): TaskSpec {
-  return mapTaskContainers(task, ({ PullOptions: _credentials, ...container }) => container);
 }

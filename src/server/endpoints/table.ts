@@ -5,6 +5,7 @@ import type {
   MethodResponse,
   MethodsByHandlerRole,
 } from "../../model/index.ts";
+import { type ControlMethod, forEachControlMethod } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -56,6 +57,19 @@ export interface LeaderDeps {
   /** Undefined if the server was started without an orchestrator. */
   readonly orchestrator: OrchestratorService | undefined;
 }
+
+/** Each handler has the response type of its own method, which the compiler cannot infer. */
+const CONTROL_HANDLERS = forEachControlMethod(
+  (method) => (deps: LeaderDeps, request: MethodRequest<ControlMethod>) =>
+    requireOrchestrator(deps).control(method, request, () =>
+      deps.context.access.checkHost(request.options.token),
+    ),
+) as {
+  readonly [M in ControlMethod]: (
+    deps: LeaderDeps,
+    request: MethodRequest<M>,
+  ) => Promise<MethodResponse<M>>;
+};
 
 export const LOCAL_HANDLERS: {
   readonly [M in LocalMethodName]: (
@@ -116,8 +130,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
-  "Workload.Apply": (deps, { apply, options }) =>
-    requireOrchestrator(deps).apply(apply, () => deps.context.access.checkHost(options.token)),
+  ...CONTROL_HANDLERS,
   "Swarm.Request": (deps, { request, options }) =>
     requireOrchestrator(deps).request(request, () => deps.context.access.checkHost(options.token)),
   "Swarm.Report": (deps, { report }) =>

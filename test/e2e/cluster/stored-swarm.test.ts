@@ -47,8 +47,12 @@ function assertContains(actual: unknown, expected: unknown, path: string, field 
     }
     return;
   }
-  for (const [key, value] of Object.entries(expected))
-    assertContains(Reflect.get(actual, key), value, path, field === "" ? key : `${field}.${key}`);
+  for (const [key, value] of Object.entries(expected)) {
+    // That release numbered the slots of a job from 1, unlike Docker.
+    const isJobSlot = key === "Slot" && "JobIteration" in expected;
+    const found = isJobSlot ? (Reflect.get(actual, key) ?? 0) + 1 : Reflect.get(actual, key);
+    assertContains(found, value, path, field === "" ? key : `${field}.${key}`);
+  }
 }
 
 async function withArchive(

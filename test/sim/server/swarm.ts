@@ -1,3 +1,4 @@
+import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
 import type { EngineResponse, NodeRow, SwarmChange, TaskRow } from "../../../src/model/index.ts";
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { hasEnded, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
@@ -41,7 +42,7 @@ const DESCRIPTION: NonNullable<NodeRow["description"]> = {
  * deterministic.
  */
 export const simOrchestrator: OrchestratorFactory = (context) => {
-  const port = createOrchestrator(context);
+  const port = createOrchestrator(context, {}, createEngineAdapter);
   return {
     ...port,
     start: async (term) => {

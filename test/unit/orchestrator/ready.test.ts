@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../src/orchestrator/orchestrator.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
@@ -8,7 +9,7 @@ it("accepts node reports only after catching up and while still the leader", asy
   await using swarm = new FakeSwarm();
   swarm.addCluster();
   swarm.addNode("n1");
-  const orchestrator = createOrchestrator(swarm.context);
+  const orchestrator = createOrchestrator(swarm.context, {}, createEngineAdapter);
   const report = { nodeId: "n1", description: undefined, statuses: [] };
   await assert.rejects(orchestrator.report(report), { code: "not-leader" });
   const term = new Scope();
@@ -20,7 +21,7 @@ it("accepts node reports only after catching up and while still the leader", asy
 
 it("returns a retryable error for requests that arrive before the cluster is bootstrapped", async () => {
   await using swarm = new FakeSwarm();
-  const orchestrator = createOrchestrator(swarm.context);
+  const orchestrator = createOrchestrator(swarm.context, {}, createEngineAdapter);
   await using term = new Scope();
   const started = orchestrator.start(term);
   const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" }];

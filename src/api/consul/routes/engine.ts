@@ -1,6 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
+import { sendSwarmRequest } from "../../docker/swarm/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { requirePermission } from "../guarded-agent.ts";
@@ -114,10 +115,7 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
             })
           ).meta,
         );
-  const response = await context.backend.call("Swarm.Request", {
-    request,
-    options: writeOptions(call, context),
-  });
+  const response = await sendSwarmRequest(context.backend, request, writeOptions(call, context));
   return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }
 

@@ -105,7 +105,10 @@ export class AgentAccess implements AgentAclService, HostAccess {
     });
   }
 
-  async checkSwarm(requestToken: string, action: "events" | "membership"): Promise<void> {
+  async checkSwarm(
+    requestToken: string,
+    action: "events" | "membership" | "change",
+  ): Promise<void> {
     const authz =
       requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
     // A worker's own token has only a node identity, but any user who controls its Docker Engine
@@ -117,7 +120,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
       const isAllowed =
         action === "events"
           ? authz.allowsGlobal("operator", "read")
-          : managesNode || authz.allowsGlobal("operator", "write");
+          : (action === "membership" && managesNode) || authz.allowsGlobal("operator", "write");
       if (!isAllowed) throw new KvorumError("permission-denied", "Permission denied");
     });
   }

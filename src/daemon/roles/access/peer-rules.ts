@@ -1,5 +1,6 @@
 import {
   type EngineRequest,
+  forEachControlMethod,
   type MethodName,
   type MethodRequest,
   REMOTE_EXEC_EVENT,
@@ -111,7 +112,7 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Authorities": open,
   "Swarm.Restricted": open,
   "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : adminPeerRule()),
-  "Workload.Apply": adminPeerRule,
+  ...forEachControlMethod(() => adminPeerRule),
   "Workload.List": adminPeerRule,
   "Swarm.Services": adminPeerRule,
   "Swarm.Tasks": adminPeerRule,

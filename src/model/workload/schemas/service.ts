@@ -26,7 +26,7 @@ import {
 } from "./common.ts";
 import { containerFields, limitFields, resourceFields, taskVolume } from "./container.ts";
 
-const selector = list(
+export const labelSelectorSchema = list(
   record<LabelSelector[number]>({
     Key: nonEmptyText,
     Operator: oneOf("in", "not-in", "exists", "absent", "greater", "less"),
@@ -39,11 +39,11 @@ const placement = record<Placement>({
   Preferences: optional(list(record({ Spread: optional(record({ SpreadDescriptor: text })) }))),
   MaxReplicas: optionalUint,
   Platforms: optional(list(record({ Architecture: optionalText, OS: optionalText }))),
-  NodeSelectors: optional(list(selector)),
+  NodeSelectors: optional(list(labelSelectorSchema)),
   Affinities: optional(
     list(
       record({
-        Selector: selector,
+        Selector: labelSelectorSchema,
         TopologyKey: nonEmptyText,
         Effect: oneOf("attract", "repel"),
         Required: flag,

@@ -21,6 +21,7 @@ type RowOf<Kind extends ObjectKind> = SwarmRows[`${Kind}s`];
 /** Adds the changes that a request needs to the transaction, and returns them as a plan. */
 export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResult {
   checkRequest(request);
+  tx.isDryRun = request.dryRun === true;
   const { namespace, owner, remove = [] } = request;
   const ownership: Ownership = {
     ...(namespace !== undefined && { Namespace: namespace }),
@@ -58,7 +59,7 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
   checkAppliedServices(tx, objects);
   const hideNewId = (object: AppliedObject): AppliedObject =>
     object.action === "create" || object.action === "replace" ? { ...object, id: "" } : object;
-  return { objects: request.dryRun === true ? objects.map(hideNewId) : objects };
+  return { objects: tx.isDryRun ? objects.map(hideNewId) : objects };
 }
 
 function checkRequest(request: ApplyRequest): void {

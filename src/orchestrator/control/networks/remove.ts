@@ -1,4 +1,10 @@
-import { ControlError, isPredefinedNetwork, type NetworkRow } from "../../../model/index.ts";
+import {
+  ControlError,
+  type ControlRequest,
+  isPredefinedNetwork,
+  matchesSelector,
+  type NetworkRow,
+} from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { preconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
@@ -44,4 +50,21 @@ export function describeNetworkUse(
   const [name] = container.names ?? [];
   const which = name === undefined ? "a container" : `container ${name}`;
   return `network ${id} is in use by ${which} with the address ${container.address} on node ${container.nodeId}`;
+}
+
+export function pruneNetworks(
+  tx: Transaction,
+  { selector, until = Number.POSITIVE_INFINITY }: ControlRequest<"Network.Prune">,
+): readonly string[] {
+  const unused = listRows(tx.base.networks).filter(
+    (network) =>
+      !network.spec.Ingress &&
+      !isPredefinedNetwork(network) &&
+      network.spec.Owner?.FrontEnd !== "kubernetes" &&
+      matchesSelector(selector, network.spec.Labels) &&
+      network.createdAt <= until &&
+      describeNetworkUse(tx.base, network) === undefined,
+  );
+  for (const { id } of unused) tx.remove("networks", id);
+  return unused.map(({ spec }) => spec.Name);
 }

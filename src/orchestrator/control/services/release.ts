@@ -1,5 +1,6 @@
 import {
   ControlError,
+  type ControlRequest,
   isOnLostNode,
   type NodeRow,
   type ServiceRow,
@@ -17,32 +18,33 @@ import {
   omitStoreMetadata,
   shouldTaskRun,
 } from "../../plan/index.ts";
-import { buildResponse, type SwarmRequestContext, type SwarmRouteHandler } from "../call.ts";
-import { badRequest, preconditionError } from "../errors.ts";
+import { preconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
 import { findNode, findService } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
 
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
 
 /**
- * `POST /services/{id}/release`: unbinds slots from the nodes that hold their local volumes.
- * `slot=N` selects one slot; the default is every slot that waits for its node. `node=NAME` binds
- * the slots to that node instead, for data that the operator has copied there.
+ * Unbinds slots from the nodes that hold their local volumes, or binds them to the node to which
+ * the operator has copied the data.
  */
-export const releaseSlots: SwarmRouteHandler = (call) => {
-  const { view, query, context, tx } = call;
-  const service = findService(view, call.id);
+export function releaseSlots(
+  tx: Transaction,
+  request: ControlRequest<"Service.Release">,
+): VolumeRelease {
+  const { view, now } = tx;
+  const service = findService(view, request.target);
   checkOwner("service", service.spec);
   const { Name, Mode } = service.spec;
   if (Mode.Global !== undefined || Mode.GlobalJob !== undefined || !isStateful(service)) {
     throw preconditionError(`service ${Name} has no slots that are bound to nodes`);
   }
-  const target = query.has("node") ? findNode(view, query.get("node") ?? "") : undefined;
+  const target = request.node === undefined ? undefined : findNode(view, request.node);
   const slots = groupBySlot(view.tasksOfService(service.id));
-  const now = context.platform.clock.wall();
   const bindings: Record<string, VolumeBinding> = { ...service.volumeBindings };
   const released: VolumeRelease["released"][number][] = [];
-  for (const number of selectSlots(call, service, slots)) {
+  for (const number of selectSlots(tx, request.slot, service, slots)) {
     const slot = slots.get(number) ?? [];
     const from = findDataNode(service, number, slot, { findNode: (id) => view.nodes.get(id), now });
     if (from === undefined && target === undefined) continue;
@@ -67,11 +69,11 @@ export const releaseSlots: SwarmRouteHandler = (call) => {
       to: describeDestination(target).hostname,
     });
   }
-  if (released.length === 0) throw nothingToRelease(call, Name);
+  if (released.length === 0) throw nothingToRelease(request.slot, Name);
   const put = { ...omitStoreMetadata(service), volumeBindings: bindings };
   tx.put("services", put);
-  return buildResponse(200, { released } satisfies VolumeRelease);
-};
+  return { released };
+}
 
 function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "index"> {
   return node === undefined ? NO_NODE : describeNode(node.id, node);
@@ -79,7 +81,8 @@ function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "in
 
 /** Returns the slot numbers to release. Rejects a slot whose task is running normally. */
 function selectSlots(
-  { view, query }: SwarmRequestContext,
+  { view }: Transaction,
+  number: number | undefined,
   service: ServiceRow,
   slots: ReadonlyMap<number | string, readonly TaskRow[]>,
 ): readonly number[] {
@@ -91,14 +94,10 @@ function selectSlots(
           task.status.state !== "complete" &&
           isOnLostNode(task, view.nodes.get(task.nodeId))),
     );
-  const text = query.get("slot");
-  if (text === null)
+  if (number === undefined)
     return [...slots]
       .flatMap(([key, slot]) => (typeof key === "number" && isBlocked(slot) ? [key] : []))
       .sort((a, b) => a - b);
-  if (!/^[1-9]\d{0,8}$/.test(text))
-    throw badRequest(`invalid slot "${text}": expected a replica number, starting at 1`);
-  const number = Number(text);
   const slot = slots.get(number) ?? [];
   const name = `${service.spec.Name}.${number}`;
   if (slot.length === 0 && service.volumeBindings?.[number] === undefined)
@@ -111,10 +110,9 @@ function selectSlots(
   return [number];
 }
 
-function nothingToRelease({ query }: SwarmRequestContext, name: string): Error {
-  const slot = query.get("slot");
+function nothingToRelease(slot: number | undefined, name: string): Error {
   const message =
-    slot === null
+    slot === undefined
       ? `no slot of service ${name} is waiting for its node; specify a slot, such as ${name}.1`
       : `${name}.${slot} is not bound to a node`;
   return preconditionError(message);

@@ -88,7 +88,10 @@ const METHODS = {
   `,
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
-    Workload.Apply; Workload.List;
+    Workload.Apply; Workload.List; Service.GetSpec; Service.Create; Service.Update; Service.Remove;
+    Service.Promote; Service.Release; Service.Rebalance; Node.Update; Node.Remove; Secret.Create;
+    Secret.Update; Secret.Remove; Config.Create; Config.Update; Config.Remove; Network.Create;
+    Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete;

@@ -6,13 +6,13 @@ import { after, before, describe, it } from "node:test";
 import { inspect } from "node:util";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
+import { READ_ROUTES, WRITE_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
 import { SYSTEM_ROUTES } from "../../../../src/api/docker/system-routes.ts";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { type MethodName, RPC_METHODS } from "../../../../src/model/index.ts";
-import { SWARM_ROUTE_HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { until } from "../../../support/until.ts";
 import { testNodeId } from "../../../unit/cluster/rpc/helpers.ts";
 import { READ } from "../../../unit/server/cluster.ts";
@@ -166,7 +166,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       ];
       const unguarded: string[] = [];
       for (const route of [
-        ...Object.keys({ ...SWARM_ROUTE_HANDLERS, ...SYSTEM_ROUTES }),
+        ...Object.keys({ ...READ_ROUTES, ...WRITE_ROUTES, ...SYSTEM_ROUTES }),
         ...streams,
         ...MEMBERSHIP_ROUTES,
       ]) {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
+import { READ_ROUTES, WRITE_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import type { Membership } from "../../../../src/daemon/lifecycle/membership.ts";
 import { createRealPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
@@ -15,7 +16,6 @@ import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { type MethodName, RPC_METHODS } from "../../../../src/model/index.ts";
-import { SWARM_ROUTE_HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { Machine } from "../../../support/machine.ts";
 import { cannotRun } from "../../../support/missing.ts";
@@ -158,7 +158,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
   async function assertEngineDenies(endpoint: Endpoint, denial: RegExp): Promise<void> {
     for (const route of [
-      ...Object.keys(SWARM_ROUTE_HANDLERS),
+      ...Object.keys({ ...READ_ROUTES, ...WRITE_ROUTES }),
       ...MEMBERSHIP_ROUTES,
       "GET /events",
       "GET /services/*/logs",

@@ -1,4 +1,6 @@
 import type { MethodName } from "../../../../src/model/index.ts";
+import { CONTROL_METHODS } from "../../../../src/model/index.ts";
+import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/index.ts";
 import { NODE, type SampleTargets } from "./guarded-server.ts";
 
 /** Methods that need no permission or that authenticate the caller themselves. */
@@ -46,7 +48,6 @@ export function buildRpcSample(
       deletion: {},
       target: { kind: "ConfigMap", namespace: "web", name: "web" },
     }),
-    apply: {},
     ...(method === "Workload.List" && { namespace: "web" }),
     state: "any",
     order: "service",
@@ -108,9 +109,28 @@ export function buildRpcSample(
         nodeChecks: [],
       },
     }),
+    ...(method in CONTROL_METHODS && buildControlSample(method)),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),
+  };
+}
+
+function buildControlSample(method: MethodName): object {
+  const specs: Readonly<Record<string, object>> = {
+    Service: { Name: "web", TaskTemplate: {} },
+    Node: { Labels: {}, Role: "worker", Availability: "active" },
+    Cluster: DEFAULT_SWARM_SPEC,
+  };
+  return {
+    ...fillFields(false, "force enabled"),
+    ...fillFields([], "targets selector"),
+    ...fillFields({}, "apply labels"),
+    target: "web",
+    version: 1,
+    credentialsFrom: "spec",
+    spec: specs[method.slice(0, method.indexOf("."))] ?? { Name: "web" },
+    rotate: fillFields(false, "workerToken managerToken unlockKey"),
   };
 }
 

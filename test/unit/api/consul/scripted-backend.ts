@@ -28,6 +28,7 @@ import type {
   ServiceInstance,
   Session,
 } from "../../../../src/model/index.ts";
+import { forEachControlMethod } from "../../../../src/model/index.ts";
 import {
   SAMPLE_AUTOPILOT,
   sampleCheck,
@@ -177,6 +178,9 @@ const DEFAULTS: Required<Script> = {
   "Query.Resolve": () => ({ value: { query: QUERY, instances: [] }, meta: META }),
   "Query.Instances": () => ({ value: FOUND, meta: META }),
   "Query.Execute": () => ({ found: FOUND, failovers: 0, meta: META }),
+  ...forEachControlMethod(
+    () => () => ({ error: { code: "not-found", message: "not found" } }) as const,
+  ),
   "Workload.Apply": () => ({ value: { objects: [] } }),
   "Workload.List": () => ({
     value: {

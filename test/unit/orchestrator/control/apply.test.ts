@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { applyRequestSchema, unwrapControlResult } from "../../../../src/model/index.ts";
-import { handleApply } from "../../../../src/orchestrator/control/index.ts";
+import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { findByName } from "../../../../src/orchestrator/control/references.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
@@ -45,7 +45,9 @@ const PROJECT = {
 /** Applies a request as the project `shop`, and returns one line per object. */
 async function apply(swarm: ApiSwarm, request: object, checkHost?: () => void): Promise<string[]> {
   const decoded = applyRequestSchema({ namespace: "shop", owner: OWNER, ...request }, "request");
-  const { objects } = unwrapControlResult(await handleApply(swarm.context, decoded, checkHost));
+  const { objects } = unwrapControlResult(
+    await handleControlRequest(swarm.context, "Workload.Apply", { apply: decoded }, checkHost),
+  );
   return objects.map(({ action, name }) => `${action} ${name}`);
 }
 

@@ -1,5 +1,7 @@
+import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import type { EngineResponse } from "../../../../src/model/index.ts";
-import { createSwarmRequestHandler } from "../../../../src/orchestrator/control/index.ts";
+import { CONTROL_METHODS, type ControlRequest } from "../../../../src/model/index.ts";
+import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
 
 export interface ApiRequestOptions {
@@ -15,8 +17,22 @@ export interface ApiRequestOptions {
 /** The Docker API on top of an in-memory swarm. */
 export class ApiSwarm extends FakeSwarm {
   #portFault = "";
-  readonly #handle = createSwarmRequestHandler(this.context, {
-    getPortError: () => this.#portFault,
+  readonly #handle = createEngineAdapter({
+    context: this.context,
+    ports: {
+      getPortError: () => this.#portFault,
+    },
+    // Decode each request, as a server does when another agent sends it.
+    control: (method, request, checkHost) => {
+      const options = { datacenter: "", token: "" };
+      const decoded: unknown = CONTROL_METHODS[method].request({ ...request, options }, "request");
+      return handleControlRequest(
+        this.context,
+        method,
+        decoded as ControlRequest<typeof method>,
+        checkHost,
+      );
+    },
   });
 
   /** Sends a request such as `GET /services/web?insertDefaults=true`. */

@@ -1,0 +1,75 @@
+import type { JsonValue } from "../../../lib/util/json.ts";
+import type {
+  ControlMethod,
+  ControlRequest,
+  ControlValue,
+  EngineRequest,
+  EngineResponse,
+} from "../../../model/index.ts";
+import type { NodePorts } from "../../../orchestrator/index.ts";
+import { badRequest } from "../../../orchestrator/index.ts";
+import type { OrchestratorContext } from "../../../server/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { MAX_WARNINGS } from "./limits.ts";
+import type { TaskCounts } from "./services/task-counts.ts";
+import { decodeGoJson, type GoSchema } from "./shapes/go-schema.ts";
+
+/** A request that has been matched to a route. */
+export interface RoutedRequest {
+  readonly request: EngineRequest;
+  readonly query: URLSearchParams;
+  /** The object name or ID from the path, such as `web` in `/services/web`. */
+  readonly id: string;
+}
+
+/** The context of a read, which runs on the leader. */
+export interface ReadContext extends RoutedRequest {
+  readonly context: OrchestratorContext;
+  /** Snapshot of all objects at the start of the request. */
+  readonly view: SwarmView;
+  readonly ports: NodePorts;
+  readonly taskCounts: TaskCounts;
+}
+
+/** The context of a write, which can run on any agent. */
+export interface WriteContext extends RoutedRequest {
+  /** Calls the leader. Throws `ControlError` if it rejects the request. */
+  readonly control: <M extends ControlMethod>(
+    method: M,
+    request: ControlRequest<M>,
+  ) => Promise<ControlValue<M>>;
+}
+
+export type ReadHandler = (call: ReadContext) => EngineResponse | Promise<EngineResponse>;
+export type WriteHandler = (call: WriteContext) => Promise<EngineResponse>;
+
+/** Decodes the request body with Go's JSON semantics. */
+export function decodeRequestBody<T>(call: RoutedRequest, schema: GoSchema<T>): T {
+  return decodeBodyWithWarnings(call, schema).value;
+}
+
+/**
+ * Decodes the request body and returns a warning for each unknown field that has a value, such as a
+ * typo or a field from a newer API version.
+ */
+export function decodeBodyWithWarnings<T>(
+  { request }: RoutedRequest,
+  schema: GoSchema<T>,
+): { readonly value: T; readonly warnings: readonly string[] } {
+  if (request.body === undefined) throw badRequest("got EOF while reading request body");
+  const { value, unknown } = decodeGoJson(schema, request.body as JsonValue);
+  const warnings = unknown
+    .slice(0, MAX_WARNINGS)
+    .map((path) => `Unknown field ${path} was ignored`);
+  return {
+    value,
+    warnings:
+      unknown.length > MAX_WARNINGS
+        ? [...warnings, `${unknown.length - MAX_WARNINGS} more unknown fields were ignored`]
+        : warnings,
+  };
+}
+
+export const buildResponse = (status: number, body: unknown): EngineResponse => ({ status, body });
+export const NO_CONTENT = buildResponse(204, undefined);
+export const EMPTY_OK_RESPONSE = buildResponse(200, undefined);

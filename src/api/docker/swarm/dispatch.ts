@@ -1,0 +1,72 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
+import {
+  type Backend,
+  type ControlCaller,
+  type ControlResult,
+  type EngineRequest,
+  type EngineResponse,
+  type MethodRequest,
+  unwrapControlResult,
+  type WriteOptions,
+} from "../../../model/index.ts";
+import type { EngineAdapterFactory } from "../../../orchestrator/index.ts";
+import { buildResponse } from "./call.ts";
+import { toRejectionResponse } from "./errors.ts";
+import { findRoute, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
+import { usesNewerFields } from "./services/input.ts";
+import { TaskCounts } from "./services/task-counts.ts";
+
+const UPGRADE_REQUIRED =
+  "The service uses options that older managers would ignore: upgrade all managers first";
+
+/**
+ * Serves a cluster request on an agent. A write is decoded here and sent as a control method. A
+ * read goes to the leader, which encodes the response directly from its store.
+ */
+export async function sendSwarmRequest(
+  backend: Backend,
+  request: EngineRequest,
+  options: WriteOptions,
+): Promise<EngineResponse> {
+  if (request.method === "GET") return backend.call("Swarm.Request", { request, options });
+  // The compiler cannot relate the two method tables for a generic method name.
+  const call: ControlCaller = async (method, fields) =>
+    (await backend.call(method, { ...fields, options } as MethodRequest<
+      typeof method
+    >)) as ControlResult<never>;
+  try {
+    return await handleWrite(request, call);
+  } catch (error) {
+    // A missing object is a result, so this code means that a server lacks the method.
+    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+    if (usesNewerFields(request)) return buildResponse(503, { message: UPGRADE_REQUIRED });
+    return backend.call("Swarm.Request", { request, options });
+  }
+}
+
+/** Creates the leader's handler for reads, and for the writes of older agents. */
+export const createEngineAdapter: EngineAdapterFactory = ({ context, ports, control }) => {
+  const taskCounts = new TaskCounts();
+  return async (request, checkHost) => {
+    if (request.method !== "GET")
+      return handleWrite(request, (method, fields) => control(method, fields, checkHost));
+    try {
+      const { handler, ...route } = findRoute(READ_ROUTES, request);
+      return await handler({ ...route, context, ports, taskCounts, view: context.view() });
+    } catch (error) {
+      return toRejectionResponse(error);
+    }
+  };
+};
+
+async function handleWrite(request: EngineRequest, call: ControlCaller): Promise<EngineResponse> {
+  try {
+    const { handler, ...route } = findRoute(WRITE_ROUTES, request);
+    return await handler({
+      ...route,
+      control: async (method, fields) => unwrapControlResult(await call(method, fields)),
+    });
+  } catch (error) {
+    return toRejectionResponse(error);
+  }
+}

@@ -1,0 +1,111 @@
+import type { ConfigRow, EngineResponse, SecretRow, SecretSpec } from "../../../model/index.ts";
+import { badRequest, findData, listRows } from "../../../orchestrator/index.ts";
+import { isOlderApiVersion } from "./api-version.ts";
+import type { WriteContext, WriteHandler } from "./call.ts";
+import {
+  buildResponse,
+  decodeRequestBody,
+  EMPTY_OK_RESPONSE,
+  NO_CONTENT,
+  type ReadHandler,
+} from "./call.ts";
+import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
+import { serializeObjectMeta } from "./json/common.ts";
+import { type Decoded, selectKnownFields } from "./shapes/go-schema.ts";
+import { configSpec, secretSpec } from "./shapes/objects.ts";
+
+const SCHEMAS = { secret: secretSpec, config: configSpec } as const;
+const METHOD_PREFIXES = { secret: "Secret", config: "Config" } as const;
+type DataKind = keyof typeof SCHEMAS;
+type InputSpec = Decoded<typeof secretSpec>;
+type Row = SecretRow | ConfigRow;
+
+const FILTERS = ["names", "name", "id", "label"];
+
+export interface SecretConfigHandlers {
+  readonly list: ReadHandler;
+  readonly create: WriteHandler;
+  readonly inspect: ReadHandler;
+  readonly update: WriteHandler;
+  readonly remove: WriteHandler;
+}
+
+/** Creates the handlers for `/secrets` or `/configs`. */
+export function createSecretConfigHandlers(kind: DataKind): SecretConfigHandlers {
+  const table = `${kind}s` as const;
+  return {
+    list: (call) => {
+      const filters = parseFilters(call, FILTERS);
+      // The name, name prefix and ID prefix filters are combined with OR.
+      const wanted = ["names", "name", "id"].filter((name) => (filters.get(name) ?? []).length > 0);
+      const named = ({ id, spec }: Row): boolean =>
+        wanted.length === 0 ||
+        wanted.some((name) =>
+          name === "names"
+            ? matchesFilter(filters, name, spec.Name)
+            : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name),
+        );
+      const rows = listRows<Row>(call.view[table]).filter(
+        (row) => isVisible(row) && named(row) && hasLabels(filters, "label", row.spec.Labels),
+      );
+      return buildResponse(
+        200,
+        rows.map((row) => fileJson(kind, row)),
+      );
+    },
+    inspect: ({ view, id }) => buildResponse(200, fileJson(kind, findData(view, kind, id))),
+    create: (call) => create(call, kind),
+    update: (call) => update(call, kind),
+    remove: async ({ control, id }) => {
+      await control(`${METHOD_PREFIXES[kind]}.Remove`, { target: id });
+      return NO_CONTENT;
+    },
+  };
+}
+
+async function create(call: WriteContext, kind: DataKind): Promise<EngineResponse> {
+  const { version } = call.request;
+  const input: InputSpec = decodeRequestBody(call, SCHEMAS[kind]);
+  if (input.Templating !== undefined && isOlderApiVersion(version, "1.37"))
+    throw badRequest(
+      `${kind} templating is not supported on the specified API version: ${version}`,
+    );
+  const { id } = await call.control(`${METHOD_PREFIXES[kind]}.Create`, {
+    spec: normalizeSpec(input),
+  });
+  return buildResponse(201, { ID: id });
+}
+
+async function update(call: WriteContext, kind: DataKind): Promise<EngineResponse> {
+  const { Name = "", Data, Labels }: InputSpec = decodeRequestBody(call, SCHEMAS[kind]);
+  const version = call.query.get("version") ?? "";
+  if (!/^\d{1,20}$/.test(version)) throw badRequest(`invalid ${kind} version`);
+  await call.control(`${METHOD_PREFIXES[kind]}.Update`, {
+    target: call.id,
+    version: Number(version),
+    name: Name,
+    data: Data,
+    labels: Labels,
+  });
+  return EMPTY_OK_RESPONSE;
+}
+
+function normalizeSpec({ Name = "", Driver, Templating, ...spec }: InputSpec): SecretSpec {
+  return {
+    Name,
+    ...spec,
+    ...(Driver && { Driver: { Name: "", ...Driver } }),
+    ...(Templating && { Templating: { Name: "", ...Templating } }),
+  };
+}
+
+/** Docker has no way to represent entries, so it does not see the objects that have them. */
+function isVisible({ spec }: Row): boolean {
+  return spec.Entries === undefined;
+}
+
+/** Serializes a secret or config. Secret data is never included. */
+function fileJson(kind: DataKind, row: Row): Readonly<Record<string, unknown>> {
+  const { Data, ...spec } = selectKnownFields(secretSpec, row.spec);
+  return { ...serializeObjectMeta(row), Spec: kind === "config" ? { ...spec, Data } : spec };
+}

@@ -1,0 +1,98 @@
+import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
+import type { Labels } from "../../../model/index.ts";
+import { badRequest } from "../../../orchestrator/index.ts";
+import type { RoutedRequest } from "./call.ts";
+import { SwarmApiError } from "./errors.ts";
+
+/**
+ * The parsed `?filters=` parameter: accepted values by filter name. A missing filter matches
+ * everything.
+ */
+export type Filters = ReadonlyMap<string, readonly string[]>;
+
+/**
+ * Parses `?filters=`, either `{"name":["a"]}` or the older `{"name":{"a":true}}`. Malformed input
+ * fails with `status` (Docker returns 500 on most routes). Filters that are not in `known` are
+ * rejected.
+ */
+export function parseFilters(
+  { query }: Pick<RoutedRequest, "query">,
+  known: readonly string[],
+  status = 500,
+): Filters {
+  const filters = decodeFilters(query.get("filters") ?? "", status);
+  for (const name of filters.keys())
+    if (!known.includes(name)) throw badRequest(`Invalid filter '${name}'`);
+  return filters;
+}
+
+function decodeFilters(text: string, status: number): Filters {
+  if (text === "") return new Map();
+  const typeError = (what: JsonValue, type: string): SwarmApiError =>
+    new SwarmApiError(
+      status,
+      `json: cannot unmarshal ${getJsonTypeName(what)} into Go value of type ${type}`,
+    );
+  const value = parseFilterJson(text, status);
+  if (value === null) return new Map();
+  if (!isJsonObject(value)) throw typeError(value, "map[string]map[string]bool");
+  const filters = new Map<string, readonly string[]>();
+  for (const [name, wanted = null] of Object.entries(value)) {
+    if (wanted === null) filters.set(name, []);
+    else if (isJsonArray(wanted) && wanted.every((one) => typeof one === "string"))
+      filters.set(name, wanted);
+    else if (!isJsonObject(wanted)) throw typeError(wanted, "map[string]bool");
+    else {
+      for (const one of Object.values(wanted))
+        if (typeof one !== "boolean" && one !== null) throw typeError(one ?? null, "bool");
+      filters.set(name, Object.keys(wanted));
+    }
+  }
+  return filters;
+}
+
+function parseFilterJson(text: string, status: number): JsonValue {
+  try {
+    return parseWholeJson(text);
+  } catch (error) {
+    if (error instanceof JsonSyntaxError) throw new SwarmApiError(status, error.message);
+    throw error;
+  }
+}
+
+function getJsonTypeName(value: JsonValue): string {
+  return Array.isArray(value)
+    ? "array"
+    : typeof value === "boolean"
+      ? "bool"
+      : typeof value === "bigint"
+        ? "number"
+        : typeof value;
+}
+
+const wanted = (filters: Filters, name: string): readonly string[] => filters.get(name) ?? [];
+
+/**
+ * Returns whether the value equals one of the filter's values. An empty filter matches everything.
+ */
+export function matchesFilter(filters: Filters, name: string, value: string): boolean {
+  const all = wanted(filters, name);
+  return all.length === 0 || all.includes(value);
+}
+
+export function matchesPrefixFilter(filters: Filters, name: string, value: string): boolean {
+  const all = wanted(filters, name);
+  return all.length === 0 || all.some((one) => value.startsWith(one));
+}
+
+/** Returns whether the labels match every `key` or `key=value` in the filter. */
+export function hasLabels(filters: Filters, name: string, labels: Labels): boolean {
+  return wanted(filters, name).every((one) => {
+    const [key = "", ...value] = one.split("=");
+    return (
+      Object.hasOwn(labels, key) &&
+      (value.length === 0 || value.join("=") === "" || labels[key] === value.join("="))
+    );
+  });
+}

@@ -1,0 +1,54 @@
+import { goJsonTime } from "../../../../lib/platform/index.ts";
+import type { PortConfig, TaskRow } from "../../../../model/index.ts";
+import type { SwarmView } from "../../../../server/state/index.ts";
+import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
+import { serializeAttachedNetwork } from "./network.ts";
+import { serializePorts, serializeTaskSpec } from "./service.ts";
+
+/** Serializes a task for `GET /tasks/{id}`. */
+export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
+  const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);
+  // Docker numbers the slots of a job from 0, and its CLI waits for those numbers.
+  const slot = row.jobIteration === undefined ? row.slot : Math.max(0, row.slot - 1);
+  const networks = row.networks.flatMap(({ networkId, addresses }) => {
+    const network = view.networks.get(networkId);
+    return network === undefined
+      ? []
+      : [{ Network: serializeAttachedNetwork(network), ...omitEmptyList("Addresses", addresses) }];
+  });
+  return {
+    ...serializeObjectMeta(row),
+    Labels: {},
+    Spec: spec,
+    ServiceID: row.serviceId,
+    ...omitZeroValues({ Slot: slot, NodeID: row.nodeId }),
+    Status: statusJson(row),
+    DesiredState: row.desiredState,
+    ...omitEmptyList("NetworksAttachments", networks),
+    ...omitEmptyList("GenericResources", row.genericResources),
+    ...(row.jobIteration === undefined
+      ? {}
+      : { JobIteration: omitZeroValues({ Index: row.jobIteration }) }),
+  };
+}
+
+/** States in which a task has no container status yet. */
+const UNPREPARED = new Set(["new", "allocated", "pending", "assigned", "accepted", "preparing"]);
+
+function statusJson({ status, ports: published }: TaskRow): Readonly<Record<string, unknown>> {
+  const { state, at, message, error, containerId, pid, exitCode } = status;
+  // Hide the ports that are published only for node-to-node forwarding, which Docker does not have.
+  const isShown = ({ TargetPort }: PortConfig): boolean =>
+    containerId === "" ||
+    published.some((port) => port.PublishMode === "host" && port.TargetPort === TargetPort);
+  const ports = serializePorts(status.ports.filter(isShown));
+  const container = { ContainerID: containerId, PID: pid, ExitCode: exitCode ?? 0 };
+  return {
+    Timestamp: goJsonTime(at),
+    // As in Swarm, a task is `starting` until it can receive traffic, so that clients wait for it.
+    State: state === "running" && status.ready === false ? "starting" : state,
+    ...omitZeroValues({ Message: message, Err: error }),
+    ...(UNPREPARED.has(state) ? {} : { ContainerStatus: container }),
+    PortStatus: omitEmptyList("Ports", ports),
+  };
+}

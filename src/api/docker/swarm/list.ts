@@ -1,0 +1,35 @@
+import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
+import type { EngineResponse } from "../../../model/index.ts";
+import { TimeSlicer } from "../../../orchestrator/index.ts";
+import { buildResponse, type ReadContext } from "./call.ts";
+import { LIST_CHUNK_ROWS } from "./limits.ts";
+
+/**
+ * Responds with the rows for which `show` returns a value. Yields to the event loop regularly,
+ * because 100,000 rows take seconds and the leader must keep sending heartbeats.
+ */
+export async function respondWithList<Row>(
+  { context, request }: ReadContext,
+  rows: readonly Row[],
+  show: (row: Row) => object | undefined,
+): Promise<EngineResponse> {
+  const slices = new TimeSlicer(context.platform.clock);
+  const encodes = request.acceptsBytes === true && rows.length > LIST_CHUNK_ROWS;
+  const items: object[] = [];
+  const chunks: Buffer[] = [];
+  for (let at = 0; at < rows.length; at += LIST_CHUNK_ROWS) {
+    const shown = rows.slice(at, at + LIST_CHUNK_ROWS).flatMap((row) => show(row) ?? []);
+    if (!encodes) items.push(...shown);
+    else if (shown.length > 0)
+      chunks.push(
+        Buffer.from(
+          (chunks.length === 0 ? "[" : ",") + writeLargeJson(shown as JsonValue).slice(1, -1),
+        ),
+      );
+    await slices.next();
+  }
+  return buildResponse(
+    200,
+    chunks.length === 0 ? items : Buffer.concat([...chunks, Buffer.from("]")]),
+  );
+}

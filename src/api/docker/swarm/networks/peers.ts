@@ -1,0 +1,74 @@
+import { createHash } from "node:crypto";
+import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/index.ts";
+import { formatTaskName, listRows } from "../../../../orchestrator/index.ts";
+import { hasEnded } from "../../../../orchestrator/plan/index.ts";
+import type { SwarmView } from "../../../../server/state/index.ts";
+
+interface ServiceOnNetwork {
+  readonly VIP: string;
+  readonly Ports: readonly string[];
+  readonly LocalLBIndex: number;
+  readonly Tasks: readonly {
+    readonly Name: string;
+    readonly EndpointID: string;
+    readonly EndpointIP: string;
+    readonly Info: { readonly "Host IP": string };
+  }[];
+}
+
+/** Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. */
+export function serializeNetworkPeers(
+  view: SwarmView,
+  network: NetworkRow,
+  verbose: boolean,
+): Readonly<Record<string, unknown>> {
+  const tasks = listRows(view.tasks).filter(
+    (task) => task.nodeId !== "" && !hasEnded(task) && getTaskAddress(network, task) !== undefined,
+  );
+  const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap(
+    (id) => view.nodes.get(id) ?? [],
+  );
+  const peers = { Peers: nodes.map((node) => ({ Name: peerName(node), IP: node.status.address })) };
+  if (!verbose) return peers;
+  const services: Record<string, ServiceOnNetwork> = {};
+  for (const task of tasks)
+    services[task.serviceName] = withTask(view, network, task, services[task.serviceName]);
+  return { ...peers, Services: services };
+}
+
+function withTask(
+  view: SwarmView,
+  network: NetworkRow,
+  task: TaskRow,
+  service: ServiceOnNetwork | undefined,
+): ServiceOnNetwork {
+  const { virtualIps = [] } = view.services.get(task.serviceId)?.endpoint ?? {};
+  const vip = virtualIps.find(({ networkId }) => networkId === network.id)?.address;
+  const shown = {
+    Name: formatTaskName(task),
+    // Only the node's own engine knows the endpoint ID.
+    EndpointID: "",
+    EndpointIP: getTaskAddress(network, task) ?? "",
+    Info: { "Host IP": view.nodes.get(task.nodeId)?.status.address ?? "" },
+  };
+  return {
+    VIP: vip === undefined ? "<nil>" : withoutPrefix(vip),
+    Ports: [],
+    LocalLBIndex: 0,
+    Tasks: [...(service?.Tasks ?? []), shown],
+  };
+}
+
+function getTaskAddress({ id }: NetworkRow, { networks }: TaskRow): string | undefined {
+  const address = networks.find(({ networkId }) => networkId === id)?.addresses[0];
+  return address && withoutPrefix(address);
+}
+
+function withoutPrefix(address: string): string {
+  return address.replace(/\/\d+$/, "");
+}
+
+/** Returns a stable 12-digit hexadecimal name for a node. */
+function peerName({ id }: NodeRow): string {
+  return createHash("sha256").update(id).digest("hex").slice(0, 12);
+}

@@ -1,0 +1,122 @@
+import { listMissingCapabilities, type NodeRow, type NodeSpec } from "../../../model/index.ts";
+import {
+  badRequest,
+  findNode,
+  getManagers,
+  getNodeHostname,
+  listRows,
+} from "../../../orchestrator/index.ts";
+import type { WriteHandler } from "./call.ts";
+import {
+  buildResponse,
+  decodeRequestBody,
+  EMPTY_OK_RESPONSE,
+  type ReadContext,
+  type ReadHandler,
+} from "./call.ts";
+import { internalError } from "./errors.ts";
+import {
+  type Filters,
+  hasLabels,
+  matchesFilter,
+  matchesPrefixFilter,
+  parseFilters,
+} from "./filters.ts";
+import { serializeNode } from "./json/node.ts";
+import { respondWithList } from "./list.ts";
+import { parseLenientFlag, parseVersionParam } from "./query.ts";
+import { nodeSpec } from "./shapes/objects.ts";
+import { serializeTlsInfo } from "./swarm.ts";
+
+const FILTERS = ["name", "id", "label", "node.label", "role", "membership"];
+const ROLES = ["worker", "manager"] as const;
+const AVAILABILITIES = ["active", "pause", "drain"] as const;
+
+/**
+ * Handles `GET /nodes`. The Kvorum-specific parameter `capabilities=1` adds `MissingCapabilities`
+ * to each node.
+ */
+export const listNodes: ReadHandler = async (call) => {
+  const filters = new Map(parseFilters(call, FILTERS));
+  filters.set("role", parseEnumFilter(filters, "role", ROLES));
+  filters.set("membership", parseEnumFilter(filters, "membership", ["pending", "accepted"]));
+  const nodes = listRows(call.view.nodes).filter(
+    (node) =>
+      matchesPrefixFilter(filters, "name", getNodeHostname(node)) &&
+      matchesPrefixFilter(filters, "id", node.id) &&
+      hasLabels(filters, "label", node.description?.Engine.Labels ?? {}) &&
+      hasLabels(filters, "node.label", node.spec.Labels) &&
+      matchesFilter(filters, "role", node.spec.Role) &&
+      matchesFilter(filters, "membership", "accepted"),
+  );
+  const nodeContext = { tls: await getTlsInfo(call), managers: getManagers(call.context) };
+  if (!parseLenientFlag(call, "capabilities"))
+    return respondWithList(call, nodes, (node) => serializeNode(node, nodeContext));
+  return respondWithList(call, nodes, (node) => ({
+    ...serializeNode(node, nodeContext),
+    MissingCapabilities: missingCapabilitiesJson(node),
+  }));
+};
+
+function missingCapabilitiesJson(node: NodeRow): readonly object[] {
+  return listMissingCapabilities(node).map(([Name, { reason }]) => ({ Name, Reason: reason }));
+}
+
+async function getTlsInfo({
+  view: { cluster },
+}: ReadContext): Promise<Readonly<Record<string, string>>> {
+  return cluster === undefined ? {} : serializeTlsInfo(cluster.authority.certificate);
+}
+
+/** Returns a filter's values in lower case. Rejects unknown values and ignores empty ones. */
+function parseEnumFilter(
+  filters: Filters,
+  name: string,
+  known: readonly string[],
+): readonly string[] {
+  return (filters.get(name) ?? []).flatMap((text) => {
+    const word = text.toLowerCase();
+    if (word !== "" && !known.includes(word))
+      throw internalError(`Invalid ${name} filter: '${text}'`);
+    return word === "" ? [] : [word];
+  });
+}
+
+/** `GET /nodes/{id}` */
+export const inspectNode: ReadHandler = async (call) =>
+  buildResponse(
+    200,
+    serializeNode(findNode(call.view, call.id), {
+      tls: await getTlsInfo(call),
+      managers: getManagers(call.context),
+    }),
+  );
+
+/** `POST /nodes/{id}/update` */
+export const updateNode: WriteHandler = async (call) => {
+  const input = decodeRequestBody(call, nodeSpec);
+  const version = parseVersionParam(call, "node");
+  const spec: NodeSpec = {
+    ...input,
+    Role: parseEnum(ROLES, input.Role, "Role"),
+    Availability: parseEnum(AVAILABILITIES, input.Availability, "Availability"),
+  };
+  await call.control("Node.Update", { target: call.id, version, spec });
+  return EMPTY_OK_RESPONSE;
+};
+
+function parseEnum<W extends string>(
+  words: readonly W[],
+  input: string | undefined,
+  what: string,
+): W {
+  const word = words.find((known) => known === input?.toLowerCase());
+  if (word === undefined) throw badRequest(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
+  return word;
+}
+
+/** `DELETE /nodes/{id}` */
+export const removeNode: WriteHandler = async (call) => {
+  await call.control("Node.Remove", { target: call.id, force: parseLenientFlag(call, "force") });
+  return EMPTY_OK_RESPONSE;
+};

@@ -1,0 +1,48 @@
+import { goQuote } from "../../../lib/util/go-quote.ts";
+import { badRequest } from "../../../orchestrator/index.ts";
+import type { RoutedRequest } from "./call.ts";
+
+const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
+const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
+
+/** Parses a boolean like Go's `strconv.ParseBool`. Returns `undefined` for invalid input. */
+export function parseBool(text: string): boolean | undefined {
+  return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
+}
+
+/**
+ * Parses a lenient boolean parameter: any value except empty, `0`, `no`, `false` and `none` is
+ * true.
+ */
+export function parseLenientFlag({ query }: RoutedRequest, name: string): boolean {
+  return !["", "0", "no", "false", "none"].includes((query.get(name) ?? "").trim().toLowerCase());
+}
+
+/** Parses a boolean parameter with `parseBool`. A missing parameter is false. */
+export function parseStrictFlag({ query }: RoutedRequest, name: string): boolean {
+  const text = query.get(name) ?? "";
+  const value = text === "" ? false : parseBool(text);
+  if (value === undefined)
+    throw badRequest(
+      `invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`,
+    );
+  return value;
+}
+
+/**
+ * Parses the `version` parameter, the object version that an update is based on. Throws a 400 error
+ * if it is not a number.
+ */
+export function parseVersionParam({ query }: RoutedRequest, what: string): number {
+  const text = query.get("version") ?? "";
+  const problem = /^\d+$/.test(text)
+    ? BigInt(text.slice(0, 21)) >= 2n ** 64n
+      ? "value out of range"
+      : undefined
+    : "invalid syntax";
+  if (problem !== undefined)
+    throw badRequest(
+      `invalid ${what} version '${text}': strconv.ParseUint: parsing ${goQuote(text)}: ${problem}`,
+    );
+  return Number(text);
+}

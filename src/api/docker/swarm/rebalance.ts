@@ -1,0 +1,13 @@
+import { planRebalance } from "../../../orchestrator/index.ts";
+import { buildResponse, type ReadHandler, type WriteHandler } from "./call.ts";
+
+/**
+ * Handles `GET /swarm/rebalance`: lists the tasks that would move to balance the nodes. The
+ * repeatable `service` parameter selects services; the default is all.
+ */
+export const previewRebalance: ReadHandler = async (call) =>
+  buildResponse(200, await planRebalance(call, call.query.getAll("service")));
+
+/** Handles `POST /swarm/rebalance`: starts moving tasks, and returns the plan. */
+export const startRebalance: WriteHandler = async ({ control, query }) =>
+  buildResponse(200, await control("Service.Rebalance", { targets: query.getAll("service") }));

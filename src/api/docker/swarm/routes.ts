@@ -1,0 +1,87 @@
+import type { EngineRequest } from "../../../model/index.ts";
+import { notFound } from "../../../orchestrator/index.ts";
+import type { ReadHandler, RoutedRequest, WriteHandler } from "./call.ts";
+import { internalError } from "./errors.ts";
+import { createSecretConfigHandlers } from "./files.ts";
+import { inspectNetwork, listNetworks } from "./networks/read.ts";
+import { createNetwork, pruneNetworks, removeNetwork } from "./networks/write.ts";
+import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
+import { previewRebalance, startRebalance } from "./rebalance.ts";
+import { inspectService, listServices, listVersions } from "./services/read.ts";
+import {
+  createService,
+  promoteServiceUpdate,
+  releaseSlots,
+  removeService,
+  updateService,
+} from "./services/write.ts";
+import { getClusterInfo, getUnlockKey, inspectSwarm, restrictSwarm, updateSwarm } from "./swarm.ts";
+import { inspectTask, listTasks } from "./tasks.ts";
+import { handleExplainRequest } from "./why.ts";
+
+const secrets = createSecretConfigHandlers("secret");
+const configs = createSecretConfigHandlers("config");
+
+/** Handlers by route. `*` matches an object name or ID. */
+export const READ_ROUTES: Readonly<Record<string, ReadHandler>> = {
+  "GET /info": getClusterInfo,
+  "GET /swarm": inspectSwarm,
+  "GET /swarm/unlockkey": getUnlockKey,
+  "GET /services": listServices,
+  "GET /services/*": inspectService,
+  "GET /tasks": listTasks,
+  "GET /tasks/*": inspectTask,
+  "GET /nodes": listNodes,
+  "GET /nodes/*": inspectNode,
+  "GET /secrets": secrets.list,
+  "GET /secrets/*": secrets.inspect,
+  "GET /configs": configs.list,
+  "GET /configs/*": configs.inspect,
+  "GET /networks": listNetworks,
+  "GET /networks/*": inspectNetwork,
+  "GET /services/*/versions": listVersions,
+  "GET /swarm/why": handleExplainRequest,
+  "GET /swarm/rebalance": previewRebalance,
+};
+
+export const WRITE_ROUTES: Readonly<Record<string, WriteHandler>> = {
+  "POST /swarm/update": updateSwarm,
+  "POST /services/create": createService,
+  "POST /services/*/update": updateService,
+  "DELETE /services/*": removeService,
+  "POST /nodes/*/update": updateNode,
+  "DELETE /nodes/*": removeNode,
+  "POST /secrets/create": secrets.create,
+  "POST /secrets/*/update": secrets.update,
+  "DELETE /secrets/*": secrets.remove,
+  "POST /configs/create": configs.create,
+  "POST /configs/*/update": configs.update,
+  "DELETE /configs/*": configs.remove,
+  "POST /networks/create": createNetwork,
+  "POST /networks/prune": pruneNetworks,
+  "DELETE /networks/*": removeNetwork,
+  "POST /services/*/promote": promoteServiceUpdate,
+  "POST /services/*/release": releaseSlots,
+  "POST /swarm/restrict": restrictSwarm,
+  "POST /swarm/rebalance": startRebalance,
+};
+
+/** Matches a request to a route. Throws Docker's error if there is none. */
+export function findRoute<Handler>(
+  routes: Readonly<Record<string, Handler>>,
+  request: EngineRequest,
+): RoutedRequest & { readonly handler: Handler } {
+  const { method, path } = request;
+  const query = new URLSearchParams(request.query);
+  const exact = routes[`${method} ${path}`];
+  if (exact !== undefined) return { handler: exact, request, query, id: "" };
+  const [, table = "", id = "", ...rest] = path.split("/");
+  const handler = id === "" ? undefined : routes[`${method} /${[table, "*", ...rest].join("/")}`];
+  if (handler === undefined) throw notFound("page not found");
+  try {
+    return { handler, request, query, id: decodeURIComponent(id) };
+  } catch {
+    // Malformed percent-encoding.
+    throw internalError(`invalid URL escape in ${id}`);
+  }
+}

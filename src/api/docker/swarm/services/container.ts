@@ -1,0 +1,121 @@
+import type { ConfigReference, ContainerSpec, Mount, Privileges } from "../../../../model/index.ts";
+import { badRequest } from "../../../../orchestrator/index.ts";
+import type { ContainerSpecInput, MountInput } from "../shapes/service.ts";
+
+const MOUNT_TYPES = ["bind", "volume", "tmpfs", "npipe"];
+const PROPAGATIONS = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
+const SECCOMP_MODES = ["default", "unconfined", "custom"] as const;
+const APPARMOR_MODES = ["default", "disabled"] as const;
+const ISOLATIONS = ["process", "hyperv"];
+
+/**
+ * Normalizes a container spec for storage: lowercases enum values, applies defaults and drops
+ * unsupported fields.
+ */
+export function normalizeContainerSpec(input: ContainerSpecInput): ContainerSpec {
+  const { Secrets, Configs, Privileges, Mounts, Isolation, ...rest } = input;
+  const isolation = (Isolation ?? "").toLowerCase();
+  const privileges = Privileges === undefined ? undefined : normalizePrivileges(Privileges);
+  const configs = Configs?.map(validateConfigReference);
+  return {
+    ...rest,
+    ...(privileges === undefined ? {} : { Privileges: privileges }),
+    ...(Mounts === undefined ? {} : { Mounts: Mounts.map(normalizeMount) }),
+    // A secret without a file has no target, which `checkReferences` reports later.
+    ...(Secrets === undefined ? {} : { Secrets }),
+    ...(configs === undefined ? {} : { Configs: configs }),
+    Isolation: ISOLATIONS.includes(isolation) ? isolation : "default",
+  };
+}
+
+function normalizeMount(input: MountInput): Mount {
+  const { Type, Consistency: _, BindOptions, VolumeOptions, ...rest } = input;
+  if (BindOptions?.ReadOnlyForceRecursive === true)
+    throw badRequest("BindOptions.ReadOnlyForceRecursive is not supported: remove the option");
+  if (input.TmpfsOptions?.Options !== undefined)
+    throw badRequest("TmpfsOptions.Options is not supported: remove the option");
+  const type = Type === undefined ? "bind" : parseEnum(MOUNT_TYPES, Type, "MountType");
+  const bind = BindOptions === undefined ? undefined : normalizeBindOptions(BindOptions);
+  return {
+    Type: type,
+    ...rest,
+    ...(bind === undefined ? {} : { BindOptions: bind }),
+    ...(VolumeOptions === undefined ? {} : { VolumeOptions }),
+  };
+}
+
+function normalizeBindOptions({
+  Propagation,
+  NonRecursive,
+  CreateMountpoint,
+}: NonNullable<MountInput["BindOptions"]>): Mount["BindOptions"] | undefined {
+  if (Propagation === undefined && NonRecursive !== true && CreateMountpoint !== true)
+    return undefined;
+  const propagation =
+    Propagation === undefined
+      ? "rprivate"
+      : parseEnum(PROPAGATIONS, Propagation, "MountPropagation");
+  return {
+    Propagation: propagation,
+    ...(NonRecursive === true ? { NonRecursive } : {}),
+    ...(CreateMountpoint === true && { CreateMountpoint }),
+  };
+}
+
+function validateConfigReference(
+  input: NonNullable<ContainerSpecInput["Configs"]>[number],
+): ConfigReference {
+  if (input.Runtime === undefined && input.File === undefined)
+    throw badRequest("invalid Config: either File or Runtime should be set");
+  if (input.Runtime !== undefined && input.File !== undefined)
+    throw badRequest("invalid Config: cannot specify both File and Runtime");
+  return input;
+}
+
+/** Validates the privileges. As in Docker, an unset credential spec or context is `null`. */
+function normalizePrivileges({
+  CredentialSpec,
+  SELinuxContext,
+  Seccomp,
+  AppArmor,
+  NoNewPrivileges,
+}: NonNullable<ContainerSpecInput["Privileges"]>): Privileges {
+  if (CredentialSpec !== undefined) {
+    const sources = (["Config", "File", "Registry"] as const)
+      .filter((source) => CredentialSpec[source] !== "")
+      .map((source) => `"${source.toLowerCase()}"`);
+    const last = sources.at(-1);
+    if (last === undefined)
+      throw badRequest(
+        'invalid CredentialSpec: must either provide "file", "registry", or "config" for credential spec',
+      );
+    if (sources.length === 2)
+      throw badRequest(
+        `invalid CredentialSpec: cannot specify both ${sources[0]} and ${last} credential specs`,
+      );
+    if (sources.length > 2)
+      throw badRequest(
+        `invalid CredentialSpec: cannot specify both ${sources.slice(0, -1).join(", ")}, and ${last} credential specs`,
+      );
+  }
+  return {
+    CredentialSpec: CredentialSpec ?? null,
+    SELinuxContext: SELinuxContext ?? null,
+    ...(Seccomp && {
+      Seccomp: {
+        ...Seccomp,
+        Mode: parseEnum(SECCOMP_MODES, Seccomp.Mode ?? "default", "seccomp mode"),
+      },
+    }),
+    ...(AppArmor && {
+      AppArmor: { Mode: parseEnum(APPARMOR_MODES, AppArmor.Mode ?? "default", "AppArmor mode") },
+    }),
+    ...(NoNewPrivileges === true && { NoNewPrivileges }),
+  };
+}
+
+function parseEnum<W extends string>(words: readonly W[], input: string, what: string): W {
+  const word = words.find((known) => known === input.toLowerCase());
+  if (word === undefined) throw badRequest(`invalid ${what}: "${input}"`);
+  return word;
+}

@@ -1,0 +1,60 @@
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import type { JsonValue } from "../../../../lib/util/json.ts";
+import type { ContainerSpec, ServiceSpec } from "../../../../model/index.ts";
+import { isOlderApiVersion } from "../api-version.ts";
+import { omitTaskMounts, serializeServiceSpec } from "../json/service.ts";
+import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
+import { serviceSpec } from "../shapes/service.ts";
+import { normalizeServiceSpec } from "./spec.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Applies a Docker client's edit, and keeps the fields and mounts that its API version lacks. */
+export function applyEdit(stored: ServiceSpec, edited: ServiceSpec, version: string): ServiceSpec {
+  const known: unknown = selectKnownFields(serviceSpec, serializeServiceSpec(stored), (since) =>
+    isOlderApiVersion(version, since),
+  );
+  const visible = normalizeServiceSpec(decodeGoJson(serviceSpec, known as JsonValue).value);
+  const main = stored.TaskTemplate.ContainerSpec ?? {};
+  const merged = merge(withMain(stored, omitTaskMounts(main)), visible, edited) as ServiceSpec;
+  const hidden = (main.Mounts ?? []).filter(({ Type }) => Type === "task");
+  if (hidden.length === 0) return merged;
+  const container = merged.TaskTemplate.ContainerSpec ?? {};
+  return withMain(merged, { ...container, Mounts: [...(container.Mounts ?? []), ...hidden] });
+}
+
+function withMain(spec: ServiceSpec, ContainerSpec: ContainerSpec): ServiceSpec {
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
+}
+
+/**
+ * Performs a three-way merge. `visible` is the stored value as the client would send it back
+ * unchanged. The parts that the client did not edit stay exactly as stored.
+ */
+function merge(stored: unknown, visible: unknown, edited: unknown): unknown {
+  if (deepEqual(visible, edited)) return stored;
+  if (Array.isArray(stored) && Array.isArray(visible) && Array.isArray(edited))
+    return stored.length === visible.length ? mergeItems(stored, visible, edited) : edited;
+  if (!isFields(stored) || !isFields(visible) || !isFields(edited)) return edited;
+  const names = new Set([...Object.keys(edited), ...Object.keys(stored)]);
+  const get = (fields: Fields, name: string): unknown =>
+    Object.hasOwn(fields, name) ? fields[name] : undefined;
+  const entries = [...names].map(
+    (name) => [name, merge(get(stored, name), get(visible, name), get(edited, name))] as const,
+  );
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}
+
+/** Matches items by content, because clients reorder lists. */
+function mergeItems(stored: unknown[], visible: unknown[], edited: unknown[]): unknown[] {
+  if (!stored.some(isFields)) return edited;
+  const unmatched = visible.map((item, at) => ({ item, original: stored[at] }));
+  return edited.map((wanted) => {
+    const at = unmatched.findIndex(({ item }) => deepEqual(item, wanted));
+    return at === -1 ? wanted : unmatched.splice(at, 1)[0]?.original;
+  });
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

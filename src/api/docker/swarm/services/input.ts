@@ -1,0 +1,81 @@
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import type { JsonValue } from "../../../../lib/util/json.ts";
+import type { EngineRequest, ServiceSpec } from "../../../../model/index.ts";
+import { isOlderApiVersion } from "../api-version.ts";
+import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
+import type { ServiceSpecInput } from "../shapes/service.ts";
+import { serviceSpec } from "../shapes/service.ts";
+
+/** Removes fields that did not exist in the client's API version. */
+export function restrictToApiVersion(version: string, input: ServiceSpecInput): ServiceSpecInput {
+  if (!isOlderApiVersion(version, "1.41")) return input;
+  const { ContainerSpec, Resources, Placement, ...task } = input.TaskTemplate;
+  const { Replicated, Global } = input.Mode;
+  const {
+    CapabilityAdd: _a,
+    CapabilityDrop: _d,
+    Ulimits: _u,
+    Sysctls,
+    ...container
+  } = ContainerSpec ?? {};
+  const { MaxReplicas, ...placement } = Placement ?? {};
+  const { Pids: _p, ...limits } = Resources?.Limits ?? {};
+  const before140 = isOlderApiVersion(version, "1.40");
+  return {
+    ...input,
+    TaskTemplate: {
+      ...task,
+      ...(ContainerSpec === undefined
+        ? {}
+        : {
+            ContainerSpec: {
+              ...container,
+              ...(before140 || Sysctls === undefined ? {} : { Sysctls }),
+            },
+          }),
+      ...(Resources === undefined
+        ? {}
+        : {
+            Resources: {
+              ...Resources,
+              ...(Resources.Limits === undefined ? {} : { Limits: limits }),
+            },
+          }),
+      ...(Placement === undefined
+        ? {}
+        : {
+            Placement: {
+              ...placement,
+              ...(before140 || MaxReplicas === undefined ? {} : { MaxReplicas }),
+            },
+          }),
+    },
+    Mode: {
+      ...(Replicated === undefined ? {} : { Replicated }),
+      ...(Global === undefined ? {} : { Global }),
+    },
+  };
+}
+
+/** Adds registry credentials to the spec. They are sent to nodes but never returned by the API. */
+export function withPullOptions(spec: ServiceSpec, registryAuth: string | undefined): ServiceSpec {
+  const { ContainerSpec } = spec.TaskTemplate;
+  if (registryAuth === undefined || registryAuth === "" || ContainerSpec === undefined) return spec;
+  return {
+    ...spec,
+    TaskTemplate: {
+      ...spec.TaskTemplate,
+      ContainerSpec: { ...ContainerSpec, PullOptions: { RegistryAuth: registryAuth } },
+    },
+  };
+}
+
+/** Reports whether a valid request sets a service field that was added after API 1.41. */
+export function usesNewerFields({ method, path, body }: EngineRequest): boolean {
+  if (method !== "POST" || !/^\/services\/(create|.+\/update)$/.test(path)) return false;
+  const { value } = decodeGoJson(serviceSpec, body as JsonValue);
+  return !deepEqual(
+    selectKnownFields(serviceSpec, value, () => true),
+    value,
+  );
+}

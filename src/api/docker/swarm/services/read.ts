@@ -1,0 +1,73 @@
+import type { ServiceRow, ServiceSpec } from "../../../../model/index.ts";
+import { findService, listRows } from "../../../../orchestrator/index.ts";
+import { isOlderApiVersion } from "../api-version.ts";
+import { buildResponse, type ReadContext, type ReadHandler } from "../call.ts";
+import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
+import { serializeService, serializeServiceVersions } from "../json/service.ts";
+import { parseStrictFlag } from "../query.ts";
+import { applyServiceDefaults } from "./defaults.ts";
+
+const FILTERS = ["id", "label", "mode", "name", "runtime"];
+
+/** `GET /services` */
+export const listServices: ReadHandler = (call) => {
+  const { view, request } = call;
+  const filters = parseFilters(call, FILTERS, 400);
+  const status = !isOlderApiVersion(request.version, "1.41") && parseStrictFlag(call, "status");
+  const services = listRows(view.services).filter(
+    ({ id, spec }) =>
+      matchesPrefixFilter(filters, "name", spec.Name) &&
+      matchesPrefixFilter(filters, "id", id) &&
+      hasLabels(filters, "label", spec.Labels) &&
+      matchesFilter(filters, "mode", modeName(spec)) &&
+      matchesFilter(filters, "runtime", "container"),
+  );
+  return buildResponse(
+    200,
+    services.map((service) =>
+      status
+        ? { ...serializeService(service), ServiceStatus: getServiceStatus(call, service) }
+        : serializeService(service),
+    ),
+  );
+};
+
+/** `GET /services/{id}` */
+export const inspectService: ReadHandler = (call) => {
+  const defaults = parseStrictFlag(call, "insertDefaults");
+  const service = findService(call.view, call.id);
+  return buildResponse(
+    200,
+    serializeService(defaults ? { ...service, spec: applyServiceDefaults(service.spec) } : service),
+  );
+};
+
+/** Handles `GET /services/{id}/versions`: lists the versions available to `rollback=NUMBER`. */
+export const listVersions: ReadHandler = ({ view, id }) =>
+  buildResponse(200, serializeServiceVersions(findService(view, id)));
+
+const MODES = {
+  Replicated: "replicated",
+  Global: "global",
+  ReplicatedJob: "replicated-job",
+  GlobalJob: "global-job",
+} as const;
+
+function modeName({ Mode }: ServiceSpec): string {
+  return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
+}
+
+/** Returns the running, desired and completed task counts that `docker service ls` shows. */
+function getServiceStatus(
+  { view, taskCounts }: ReadContext,
+  service: ServiceRow,
+): Readonly<Record<string, number>> {
+  const { running, completed, wanted } = taskCounts.of(view, service);
+  const { Replicated, ReplicatedJob } = service.spec.Mode;
+  const isJob = service.job !== undefined;
+  return {
+    RunningTasks: running,
+    DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted,
+    CompletedTasks: isJob ? completed : 0,
+  };
+}

@@ -1,0 +1,88 @@
+import { badRequest } from "../../../../orchestrator/index.ts";
+import {
+  buildResponse,
+  decodeBodyWithWarnings,
+  EMPTY_OK_RESPONSE,
+  NO_CONTENT,
+  type WriteContext,
+  type WriteHandler,
+} from "../call.ts";
+import { internalError } from "../errors.ts";
+import { parseVersionParam } from "../query.ts";
+import { serviceSpec } from "../shapes/service.ts";
+import { applyEdit } from "./edit.ts";
+import { restrictToApiVersion, withPullOptions } from "./input.ts";
+import { normalizeServiceSpec } from "./spec.ts";
+
+/** `POST /services/create` */
+export const createService: WriteHandler = async (call) => {
+  const { request, control } = call;
+  const body = decodeBodyWithWarnings(call, serviceSpec);
+  const input = normalizeServiceSpec(restrictToApiVersion(request.version, body.value));
+  const created = await control("Service.Create", {
+    spec: withPullOptions(input, request.registryAuth),
+  });
+  const warnings = [...body.warnings, ...created.warnings];
+  return buildResponse(201, { ID: created.id, ...(warnings.length > 0 && { Warnings: warnings }) });
+};
+
+/** `POST /services/{id}/update` */
+export const updateService: WriteHandler = async (call) => {
+  const { request, control, id: target } = call;
+  const body = decodeBodyWithWarnings(call, serviceSpec);
+  const version = parseVersionParam(call, "service");
+  const edited = normalizeServiceSpec(restrictToApiVersion(request.version, body.value));
+  // If the service changes after this read, the update fails because of its version.
+  const stored = await control("Service.GetSpec", { target });
+  const updated = await control("Service.Update", {
+    target,
+    version,
+    spec: withPullOptions(applyEdit(stored, edited, request.version), request.registryAuth),
+    credentialsFrom: parseCredentialsSource(call),
+    rollback: parseRollbackTarget(call),
+  });
+  const warnings = [...body.warnings, ...updated.warnings];
+  return buildResponse(200, { Warnings: warnings.length === 0 ? null : warnings });
+};
+
+/** `DELETE /services/{id}` */
+export const removeService: WriteHandler = async ({ control, id }) => {
+  await control("Service.Remove", { target: id });
+  return EMPTY_OK_RESPONSE;
+};
+
+/** Handles `POST /services/{id}/promote`: resumes an update that paused after its canaries. */
+export const promoteServiceUpdate: WriteHandler = async ({ control, id }) => {
+  await control("Service.Promote", { target: id });
+  return NO_CONTENT;
+};
+
+/**
+ * `POST /services/{id}/release`: unbinds slots from the nodes that hold their local volumes.
+ * `slot=N` selects one slot; the default is every slot that waits for its node. `node=NAME` binds
+ * the slots to that node instead.
+ */
+export const releaseSlots: WriteHandler = async ({ control, id, query }) => {
+  const text = query.get("slot");
+  if (text !== null && !/^[1-9]\d{0,8}$/.test(text))
+    throw badRequest(`invalid slot "${text}": expected a replica number, starting at 1`);
+  const slot = text === null ? undefined : Number(text);
+  const node = query.get("node") ?? undefined;
+  return buildResponse(200, await control("Service.Release", { target: id, slot, node }));
+};
+
+function parseCredentialsSource({ request, query }: WriteContext): "spec" | "previous-spec" {
+  const source = request.registryAuth === "" ? query.get("registryAuthFrom") || "spec" : "spec";
+  if (source !== "spec" && source !== "previous-spec")
+    throw internalError("unsupported registryAuthFrom value");
+  return source;
+}
+
+/** Returns the previous spec, a version number, or `undefined` for no rollback. */
+function parseRollbackTarget({ query }: WriteContext): "previous" | number | undefined {
+  const text = query.get("rollback") ?? "";
+  if (text === "" || text === "none") return undefined;
+  if (text === "previous") return text;
+  if (!/^\d{1,9}$/.test(text)) throw internalError(`unrecognized rollback option ${text}`);
+  return Number(text);
+}

@@ -1,0 +1,114 @@
+import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
+import { isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import type { ClusterRow } from "../../../model/index.ts";
+import { badRequest, getManagers, listRows, requireCluster } from "../../../orchestrator/index.ts";
+import type { WriteContext, WriteHandler } from "./call.ts";
+import { buildResponse, decodeRequestBody, EMPTY_OK_RESPONSE, type ReadHandler } from "./call.ts";
+import { serializeObjectMeta } from "./json/common.ts";
+import { parseBool, parseVersionParam } from "./query.ts";
+import { swarmSpec } from "./shapes/objects.ts";
+import { normalizeSwarmSpec } from "./swarm-spec.ts";
+
+/** `GET /swarm` */
+export const inspectSwarm: ReadHandler = async ({ view }) => {
+  const cluster = requireCluster(view);
+  const { authority: ca, joinSecrets } = cluster;
+  const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) =>
+    formatJoinToken(ca.certificate, secret),
+  );
+  return buildResponse(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
+};
+
+/**
+ * Returns the cluster section of a manager's `GET /info`. Join tokens appear only in `GET /swarm`.
+ */
+export const getClusterInfo: ReadHandler = async ({ context, view }) => {
+  const nodes = listRows(view.nodes);
+  const { byAgent } = getManagers(context);
+  const managers = nodes.filter(({ agentId }) => byAgent.has(agentId)).length;
+  const warnings = managers === 2 ? { Warnings: [TWO_MANAGERS] } : {};
+  return buildResponse(200, {
+    Nodes: nodes.length,
+    Managers: managers,
+    Cluster: await clusterJson(requireCluster(view)),
+    ...warnings,
+  });
+};
+
+const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. This configuration provides
+         no fault tolerance, and poses a high risk to lose control over the cluster.
+         Refer to https://docs.docker.com/engine/swarm/admin_guide/ to configure the
+         Swarm for fault-tolerance.`;
+
+/** `POST /swarm/update` */
+export const updateSwarm: WriteHandler = async (call) => {
+  const input = decodeRequestBody(call, swarmSpec);
+  await call.control("Cluster.Update", {
+    version: parseVersionParam(call, "swarm"),
+    rotate: {
+      workerToken: parseFlag(call, "rotateWorkerToken"),
+      managerToken: parseFlag(call, "rotateManagerToken"),
+      unlockKey: parseFlag(call, "rotateManagerUnlockKey"),
+    },
+    spec: normalizeSwarmSpec(input),
+    unlockKey: parseNewUnlockKey(call),
+  });
+  return EMPTY_OK_RESPONSE;
+};
+
+/** Handles `POST /swarm/restrict?enabled=BOOL`, which turns restricted administration on or off. */
+export const restrictSwarm: WriteHandler = async ({ query, control }) => {
+  const text = query.get("enabled") ?? "true";
+  const enabled = parseBool(text);
+  if (enabled === undefined) throw badRequest(`invalid value for enabled: ${text}`);
+  await control("Cluster.Restrict", { enabled });
+  return EMPTY_OK_RESPONSE;
+};
+
+/** Returns the key in the Kvorum-specific request field `NewUnlockKey` as base64, if it is set. */
+function parseNewUnlockKey({ request }: WriteContext): string | undefined {
+  const body = request.body as JsonValue | undefined;
+  const proposed = isJsonObject(body) ? body["NewUnlockKey"] : undefined;
+  if (proposed === undefined) return undefined;
+  const encoded =
+    typeof proposed === "string" ? /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1] : undefined;
+  if (encoded === undefined)
+    throw badRequest(
+      "invalid NewUnlockKey: expected SWMKEY-1- followed by 32 bytes in unpadded base64",
+    );
+  return Buffer.from(encoded, "base64").toString("base64");
+}
+
+/** `GET /swarm/unlockkey` */
+export const getUnlockKey: ReadHandler = ({ view }) => {
+  const { unlockKey: key } = requireCluster(view);
+  return buildResponse(200, { UnlockKey: key === "" ? "" : `SWMKEY-1-${key.replace(/=+$/, "")}` });
+};
+
+function parseFlag({ query }: WriteContext, name: string): boolean {
+  const text = query.get(name) ?? "";
+  const value = text === "" ? false : parseBool(text);
+  if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}`);
+  return value;
+}
+
+async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string, unknown>>> {
+  const { spec, authority: ca, defaultAddressPools, subnetSize, dataPathPort } = cluster;
+  return {
+    ...serializeObjectMeta(cluster),
+    Spec: spec,
+    TLSInfo: await serializeTlsInfo(ca.certificate),
+    RootRotationInProgress: cluster.rotation !== undefined,
+    DefaultAddrPool: defaultAddressPools,
+    SubnetSize: subnetSize,
+    DataPathPort: dataPathPort,
+  };
+}
+
+/** Serializes the CA that all nodes of the cluster trust. */
+export async function serializeTlsInfo(
+  certificate: string,
+): Promise<Readonly<Record<string, string>>> {
+  const { subject, publicKey } = await parseCaInfo(certificate);
+  return { TrustRoot: certificate, CertIssuerSubject: subject, CertIssuerPublicKey: publicKey };
+}

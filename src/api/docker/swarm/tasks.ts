@@ -1,0 +1,110 @@
+import { TASK_STATES, type TaskRow } from "../../../model/index.ts";
+import {
+  findNode,
+  findService,
+  findTask,
+  formatTaskName,
+  listRows,
+} from "../../../orchestrator/index.ts";
+import { haveSameWorkload } from "../../../orchestrator/plan/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { buildResponse, type ReadHandler } from "./call.ts";
+import { internalError } from "./errors.ts";
+import {
+  type Filters,
+  hasLabels,
+  matchesFilter,
+  matchesPrefixFilter,
+  parseFilters,
+} from "./filters.ts";
+import { serializeTask } from "./json/task.ts";
+import { respondWithList } from "./list.ts";
+
+const FILTERS = [
+  "name",
+  "id",
+  "label",
+  "service",
+  "node",
+  "desired-state",
+  "runtime",
+  "_up-to-date",
+];
+
+/** `GET /tasks` */
+export const listTasks: ReadHandler = (call) => {
+  const { view } = call;
+  const rawFilters = parseFilters(call, FILTERS);
+  const filters = new Map(rawFilters);
+  // Services and nodes can be referenced by name or ID, and must exist.
+  if (rawFilters.has("service"))
+    filters.set(
+      "service",
+      (rawFilters.get("service") ?? []).map((text) => findService(view, text).id),
+    );
+  if (rawFilters.has("node"))
+    filters.set(
+      "node",
+      (rawFilters.get("node") ?? []).map((text) => findNode(view, text).id),
+    );
+  const states = (rawFilters.get("desired-state") ?? [])
+    .map((state) => state.toLowerCase())
+    .filter((state) => state !== "");
+  const invalidIndex = states.findIndex(
+    (state) => !(TASK_STATES as readonly string[]).includes(state),
+  );
+  if (invalidIndex !== -1)
+    throw internalError(
+      `Invalid desired-state filter: '${rawFilters.get("desired-state")?.[invalidIndex]}'`,
+    );
+  filters.set("desired-state", states);
+  return respondWithList(call, listCandidates(view, filters), (task) =>
+    matchesFilters(view, filters, task) ? serializeTask(view, task) : undefined,
+  );
+};
+
+/** `GET /tasks/{id}` */
+export const inspectTask: ReadHandler = ({ view, id }) =>
+  buildResponse(200, serializeTask(view, findTask(view, id)));
+
+/** Returns the candidate tasks, using the service or node index to avoid a full scan. */
+function listCandidates(view: SwarmView, filters: Filters): readonly TaskRow[] {
+  const services = filters.get("service") ?? [];
+  const nodes = filters.get("node") ?? [];
+  if (services.length > 0)
+    return [...new Set(services)].flatMap((id) => view.tasksOfService(id)).sort(byId);
+  return nodes.length > 0
+    ? [...new Set(nodes)].flatMap((id) => view.tasksOfNode(id)).sort(byId)
+    : listRows(view.tasks);
+}
+
+function byId(a: TaskRow, b: TaskRow): number {
+  return a.id < b.id ? -1 : 1;
+}
+
+function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boolean {
+  return (
+    matchesPrefixFilter(filters, "name", formatTaskName(task)) &&
+    matchesPrefixFilter(filters, "id", task.id) &&
+    // Tasks have no labels, so match the service's.
+    hasLabels(filters, "label", view.services.get(task.serviceId)?.spec.Labels ?? {}) &&
+    matchesFilter(filters, "service", task.serviceId) &&
+    matchesFilter(filters, "node", task.nodeId) &&
+    matchesFilter(filters, "desired-state", task.desiredState) &&
+    matchesFilter(filters, "runtime", "container") &&
+    (!filters.has("_up-to-date") ||
+      matchesFilter(filters, "_up-to-date", String(isUpToDate(view, task))))
+  );
+}
+
+/**
+ * Implements the `_up-to-date` filter, which the Docker CLI uses while waiting for an update or
+ * scale operation. Scaling changes the service spec but leaves its tasks up to date.
+ */
+function isUpToDate(view: SwarmView, task: TaskRow): boolean {
+  const service = view.services.get(task.serviceId);
+  if (service === undefined || service.specIndex === task.specIndex) return service !== undefined;
+  return task.jobIteration === undefined
+    ? haveSameWorkload(task.spec, service.spec.TaskTemplate)
+    : task.jobIteration === service.job?.iteration;
+}

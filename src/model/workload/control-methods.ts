@@ -1,0 +1,138 @@
+import {
+  count,
+  dictionary,
+  flag,
+  list,
+  oneOf,
+  optional,
+  record,
+  type Schema,
+  text,
+} from "../../lib/util/schema.ts";
+import { defineWriteMethod, returns } from "../method.ts";
+import type { ApplyResult } from "./apply.ts";
+import type { ControlResult } from "./control.ts";
+import type { RebalancePlan, VolumeRelease } from "./explanation.ts";
+import { nodeSpecSchema, swarmSpecSchema } from "./schemas/cluster.ts";
+import { optionalInt, optionalText, rejectUnknownFields, uint64 } from "./schemas/common.ts";
+import {
+  applyRequestSchema,
+  configSpecSchema,
+  networkSpecSchema,
+  secretSpecSchema,
+} from "./schemas/objects.ts";
+import { labelSelectorSchema, serviceSpecSchema } from "./schemas/service.ts";
+import type { ServiceSpec } from "./spec.ts";
+
+export interface CreatedObject {
+  readonly id: string;
+  readonly warnings: readonly string[];
+}
+
+const yields = <T>() => returns<ControlResult<T>>();
+const serviceSpec = rejectUnknownFields(serviceSpecSchema);
+const rollbackTarget: Schema<"previous" | number> = (value, path) =>
+  value === "previous" ? value : count(value, path);
+/** Only the labels can change. `name` and `data` are checked against the stored object. */
+const dataUpdate = {
+  target: text,
+  version: uint64,
+  name: text,
+  data: optionalText,
+  labels: dictionary(text),
+};
+
+/**
+ * The RPC methods through which front ends change the workload model. `target` is an ID, a name or
+ * an ID prefix, and `version` is the `modifyIndex` that an update is based on. Older servers reject
+ * these methods with `not-found`.
+ */
+export const CONTROL_METHODS = {
+  /** Creates, updates and removes objects in one transaction. */
+  "Workload.Apply": defineWriteMethod({ apply: applyRequestSchema }, yields<ApplyResult>()),
+  /** Returns the leader's copy of a spec, without registry credentials, as the base of an update. */
+  "Service.GetSpec": defineWriteMethod({ target: text }, yields<ServiceSpec>()),
+  /** Generates a name if the spec's is empty. */
+  "Service.Create": defineWriteMethod({ spec: serviceSpec }, yields<CreatedObject>()),
+  /** Containers without registry credentials get those of the spec in `credentialsFrom`. */
+  "Service.Update": defineWriteMethod(
+    {
+      target: text,
+      version: uint64,
+      spec: serviceSpec,
+      credentialsFrom: oneOf("spec", "previous-spec"),
+      rollback: optional(rollbackTarget),
+    },
+    yields<{ readonly warnings: readonly string[] }>(),
+  ),
+  "Service.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  /** Resumes an update that paused after its canaries. */
+  "Service.Promote": defineWriteMethod({ target: text }, yields<void>()),
+  /** Unbinds a slot, or all waiting slots, from their nodes, or binds them to `node` instead. */
+  "Service.Release": defineWriteMethod(
+    { target: text, slot: optional(count), node: optionalText },
+    yields<VolumeRelease>(),
+  ),
+  /** Starts moving the tasks of these services, or of all services if there are no targets. */
+  "Service.Rebalance": defineWriteMethod({ targets: list(text) }, yields<RebalancePlan>()),
+  "Node.Update": defineWriteMethod(
+    { target: text, version: uint64, spec: nodeSpecSchema },
+    yields<void>(),
+  ),
+  "Node.Remove": defineWriteMethod({ target: text, force: flag }, yields<void>()),
+  "Secret.Create": defineWriteMethod({ spec: secretSpecSchema }, yields<CreatedObject>()),
+  "Secret.Update": defineWriteMethod(dataUpdate, yields<void>()),
+  "Secret.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  "Config.Create": defineWriteMethod({ spec: configSpecSchema }, yields<CreatedObject>()),
+  "Config.Update": defineWriteMethod(dataUpdate, yields<void>()),
+  "Config.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  "Network.Create": defineWriteMethod({ spec: networkSpecSchema }, yields<CreatedObject>()),
+  "Network.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  /** Removes the unused networks that match, and returns their names. `until` is in Unix ms. */
+  "Network.Prune": defineWriteMethod(
+    { selector: labelSelectorSchema, until: optionalInt },
+    yields<readonly string[]>(),
+  ),
+  /** `unlockKey` (base64) replaces the random key that autolock would otherwise get. */
+  "Cluster.Update": defineWriteMethod(
+    {
+      version: uint64,
+      spec: swarmSpecSchema,
+      rotate: record<Readonly<Record<"workerToken" | "managerToken" | "unlockKey", boolean>>>({
+        workerToken: flag,
+        managerToken: flag,
+        unlockKey: flag,
+      }),
+      unlockKey: optionalText,
+    },
+    yields<void>(),
+  ),
+  /** Enables or disables restricted administration. */
+  "Cluster.Restrict": defineWriteMethod({ enabled: flag }, yields<void>()),
+} as const;
+
+type Methods = typeof CONTROL_METHODS;
+export type ControlMethod = keyof Methods;
+export type ControlRequest<M extends ControlMethod> = Omit<
+  ReturnType<Methods[M]["request"]>,
+  "options"
+>;
+export type ControlValue<M extends ControlMethod> = Extract<
+  NonNullable<Methods[M]["response"]["type"]>["of"],
+  { readonly value: unknown }
+>["value"];
+
+/** Calls a control method on the leader. */
+export type ControlCaller = <M extends ControlMethod>(
+  method: M,
+  request: ControlRequest<M>,
+) => Promise<ControlResult<ControlValue<M>>>;
+
+/** Builds the entries of a method table that has the same rule for every control method. */
+export function forEachControlMethod<T>(
+  create: (method: ControlMethod) => T,
+): Readonly<Record<ControlMethod, T>> {
+  const methods = Object.keys(CONTROL_METHODS) as ControlMethod[];
+  const entries = methods.map((method) => [method, create(method)]);
+  return Object.fromEntries(entries) as Record<ControlMethod, T>;
+}

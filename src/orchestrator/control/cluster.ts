@@ -1,0 +1,78 @@
+import { createCa, crossSign } from "../../lib/pki/index.ts";
+import {
+  type ClusterRow,
+  ControlError,
+  type ControlRequest,
+  getAgentCa,
+  newSwarmId,
+} from "../../model/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { omitStoreMetadata } from "../plan/index.ts";
+import { outOfSequenceError } from "./errors.ts";
+import { checkSwarmSpec } from "./swarm-spec.ts";
+import type { Transaction } from "./transaction.ts";
+
+const UNLOCK_KEY_BYTES = 32;
+
+export function requireCluster({ cluster }: SwarmView): ClusterRow {
+  if (cluster === undefined)
+    throw new ControlError(
+      "initializing",
+      "The swarm is still initializing. Try again in a moment.",
+    );
+  return cluster;
+}
+
+export async function updateCluster(
+  tx: Transaction,
+  { version, spec, rotate, unlockKey }: ControlRequest<"Cluster.Update">,
+): Promise<void> {
+  const current = requireCluster(tx.view);
+  checkSwarmSpec(spec);
+  if (version !== current.modifyIndex) throw outOfSequenceError();
+  const { random } = tx.context.platform;
+  const rotatesCa = (spec.CAConfig.ForceRotate ?? 0) > (current.spec.CAConfig.ForceRotate ?? 0);
+  const keepsKey = current.spec.EncryptionConfig.AutoLockManagers && !rotate.unlockKey;
+  const getUnlockKey = (): string =>
+    keepsKey
+      ? current.unlockKey
+      : (unlockKey ?? Buffer.from(random.bytes(UNLOCK_KEY_BYTES)).toString("base64"));
+  tx.put("clusters", {
+    ...omitStoreMetadata(rotatesCa ? await rotateCa(current, tx.now) : current),
+    spec,
+    joinSecrets: {
+      worker: rotate.workerToken ? newSwarmId(random) : current.joinSecrets.worker,
+      manager: rotate.managerToken ? newSwarmId(random) : current.joinSecrets.manager,
+    },
+    unlockKey: spec.EncryptionConfig.AutoLockManagers ? getUnlockKey() : "",
+  });
+}
+
+export function restrictCluster(
+  tx: Transaction,
+  { enabled }: ControlRequest<"Cluster.Restrict">,
+): void {
+  const { restricted: _, ...cluster } = requireCluster(tx.view);
+  tx.put("clusters", { ...omitStoreMetadata(cluster), ...(enabled && { restricted: true }) });
+}
+
+/**
+ * Returns the cluster with a new CA, cross-signed by the old one so that agents trust it before
+ * they learn of the rotation.
+ */
+async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
+  if (cluster.rotation !== undefined)
+    throw new ControlError(
+      "rotation-in-progress",
+      "A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes",
+    );
+  const before = getAgentCa(cluster);
+  // TLS looks up CAs by subject name, so each CA needs a distinct name.
+  const ca = await createCa(`swarm-ca ${now}`, now);
+  const { agentAuthority: _, ...fields } = cluster;
+  return {
+    ...fields,
+    authority: ca,
+    rotation: { former: before.certificate, crossSigned: await crossSign(before, ca, now) },
+  };
+}

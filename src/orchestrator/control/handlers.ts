@@ -1,0 +1,73 @@
+import {
+  ControlError,
+  type ControlMethod,
+  type ControlRequest,
+  type ControlResult,
+  type ControlValue,
+} from "../../model/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import { applyWorkload } from "./apply/apply.ts";
+import { restrictCluster, updateCluster } from "./cluster.ts";
+import { insertData, removeData, updateDataLabels } from "./data.ts";
+import { insertNetwork } from "./networks/create.ts";
+import { deleteNetwork, pruneNetworks } from "./networks/remove.ts";
+import { removeNode, updateNode } from "./nodes.ts";
+import { startRebalance } from "./rebalance.ts";
+import { findService, requireNetwork } from "./references.ts";
+import { releaseSlots } from "./services/release.ts";
+import {
+  createService,
+  getServiceSpec,
+  promoteUpdate,
+  updateService,
+} from "./services/requests.ts";
+import { deleteService } from "./services/write.ts";
+import { type HostCheck, runTransaction, type Transaction } from "./transaction.ts";
+
+const HANDLERS: {
+  readonly [M in ControlMethod]: (
+    tx: Transaction,
+    request: ControlRequest<M>,
+  ) => ControlValue<M> | Promise<ControlValue<M>>;
+} = {
+  "Workload.Apply": (tx, { apply }) => applyWorkload(tx, apply),
+  "Service.GetSpec": getServiceSpec,
+  "Service.Create": createService,
+  "Service.Update": updateService,
+  "Service.Remove": (tx, { target }) => deleteService(tx, findService(tx.view, target)),
+  "Service.Promote": promoteUpdate,
+  "Service.Release": releaseSlots,
+  "Service.Rebalance": startRebalance,
+  "Node.Update": updateNode,
+  "Node.Remove": removeNode,
+  "Secret.Create": (tx, { spec }) => ({ id: insertData(tx, "secret", spec), warnings: [] }),
+  "Secret.Update": (tx, request) => updateDataLabels(tx, "secret", request),
+  "Secret.Remove": (tx, { target }) => removeData(tx, "secret", target),
+  "Config.Create": (tx, { spec }) => ({ id: insertData(tx, "config", spec), warnings: [] }),
+  "Config.Update": (tx, request) => updateDataLabels(tx, "config", request),
+  "Config.Remove": (tx, { target }) => removeData(tx, "config", target),
+  "Network.Create": (tx, { spec }) => insertNetwork(tx, spec),
+  "Network.Remove": (tx, { target }) => deleteNetwork(tx, requireNetwork(tx.view, target)),
+  "Network.Prune": pruneNetworks,
+  "Cluster.Update": updateCluster,
+  "Cluster.Restrict": restrictCluster,
+};
+
+/**
+ * Handles a control method in one transaction. The caller must serialize these calls. Rejects if
+ * `checkHost` denies the change or the leader cannot write.
+ */
+export async function handleControlRequest<M extends ControlMethod>(
+  context: OrchestratorContext,
+  method: M,
+  request: ControlRequest<M>,
+  checkHost?: HostCheck,
+): Promise<ControlResult<ControlValue<M>>> {
+  try {
+    const handle = HANDLERS[method];
+    return { value: await runTransaction(context, checkHost, (tx) => handle(tx, request)) };
+  } catch (error) {
+    if (error instanceof ControlError) return { error: error.failure };
+    throw error;
+  }
+}

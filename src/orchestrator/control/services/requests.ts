@@ -1,0 +1,109 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  ControlError,
+  type ControlRequest,
+  type CreatedObject,
+  omitCredentials,
+  type ServiceRow,
+  type ServiceSpec,
+} from "../../../model/index.ts";
+import {
+  applyServiceSpecUpdate,
+  omitStoreMetadata,
+  promoteService,
+  rollBackService,
+} from "../../plan/index.ts";
+import { outOfSequenceError, preconditionError } from "../errors.ts";
+import { generateServiceName } from "../names.ts";
+import { checkOwner, withOwnership } from "../ownership.ts";
+import { findService, isCurrentVersion } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+import { checkIngress } from "./cluster-checks.ts";
+import { resolveNetworks } from "./dependencies.ts";
+import {
+  checkServiceReferences,
+  hasSameMode,
+  inheritCredentials,
+  insertService,
+  reviseService,
+  validateService,
+} from "./write.ts";
+
+export function getServiceSpec(
+  tx: Transaction,
+  { target }: ControlRequest<"Service.GetSpec">,
+): ServiceSpec {
+  const { spec } = findService(tx.view, target);
+  return { ...spec, TaskTemplate: omitCredentials(spec.TaskTemplate) };
+}
+
+export function createService(
+  tx: Transaction,
+  request: ControlRequest<"Service.Create">,
+): CreatedObject {
+  const spec = withOwnership(resolveSpec(tx, request.spec));
+  const ignored = validateService(tx, spec);
+  checkServiceReferences(tx.view, spec, { id: "" });
+  const { id, warnings } = insertService(tx, spec);
+  return { id, warnings: [...ignored, ...warnings] };
+}
+
+export function updateService(
+  tx: Transaction,
+  { target, version, credentialsFrom, rollback, ...request }: ControlRequest<"Service.Update">,
+): { readonly warnings: readonly string[] } {
+  const { view } = tx;
+  const resolved = resolveSpec(tx, request.spec);
+  const row = findService(view, target);
+  checkOwner("service", row.spec);
+  const source = credentialsFrom === "spec" ? row.spec : row.previousSpec;
+  if (source === undefined)
+    throw new ControlError("unresolved", "service does not have a previous spec");
+  const spec = withOwnership(inheritCredentials(resolved, source), row.spec);
+  const warnings = validateService(tx, spec, row);
+  checkServiceReferences(view, spec, { id: row.id, previous: row.spec });
+  checkImmutableFields(row, spec);
+  if (!isCurrentVersion(row, version)) throw outOfSequenceError();
+  reviseService(tx, row, (revision) => {
+    if (rollback === undefined) return applyServiceSpecUpdate(row, spec, revision);
+    const number = rollback === "previous" ? undefined : rollback;
+    const restored = rollBackService(row, revision, number);
+    const wanted = number === undefined ? "previous spec" : `version ${number}`;
+    if (restored === undefined)
+      throw preconditionError(`service ${row.id} does not have a ${wanted}`);
+    checkIngress(view, restored.spec);
+    return restored;
+  });
+  return { warnings };
+}
+
+export function promoteUpdate(
+  tx: Transaction,
+  { target }: ControlRequest<"Service.Promote">,
+): void {
+  const row = findService(tx.view, target);
+  checkOwner("service", row.spec);
+  if (row.updateStatus?.state !== "paused")
+    throw preconditionError(`service ${row.spec.Name} has no update that waits to be promoted`);
+  tx.put("services", omitStoreMetadata(promoteService(row, tx.now)));
+}
+
+function resolveSpec({ view, context }: Transaction, spec: ServiceSpec): ServiceSpec {
+  const Name = spec.Name || generateServiceName(context.platform.random);
+  return resolveNetworks(view, { ...spec, Name });
+}
+
+function checkImmutableFields({ spec: stored }: ServiceRow, spec: ServiceSpec): void {
+  if (
+    !deepEqual(spec.Networks, stored.Networks) &&
+    deepEqual(spec.TaskTemplate.Networks, stored.TaskTemplate.Networks)
+  )
+    throw new ControlError(
+      "unsupported",
+      "networks must be migrated to TaskSpec before being changed",
+    );
+  if (!hasSameMode(spec, stored))
+    throw new ControlError("unsupported", "service mode change is not allowed");
+  if (spec.Name !== stored.Name)
+    throw new ControlError("unsupported", "renaming services is not supported");
+}

@@ -8,6 +8,7 @@ import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
 import { Controllers } from "./controllers.ts";
+import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
 import { StatusReportBatcher } from "./reports.ts";
@@ -85,6 +86,7 @@ export function createOrchestrator(
       syncNodeRoles(context, term);
       watchCaRotation(context, term);
       controllers.start(term);
+      startKubernetesControllers(context, term);
     },
     control,
     request: onceReady(createEngineAdapter({ context, ports: traffic, control })),

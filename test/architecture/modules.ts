@@ -65,6 +65,8 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "model",
     "model/kubernetes",
     "server/state",
+    "model/kubernetes/schema",
+    "server/resource-store",
     "server",
     "orchestrator/plan",
   ],

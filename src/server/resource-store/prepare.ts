@@ -110,7 +110,7 @@ function buildInitialStatus({ apiVersion, kind }: AnyObject): unknown {
 }
 
 /** Generates the selector and the labels that tie a job to its own pods. */
-function withJobSelector(job: Job): Job {
+export function withJobSelector(job: Job): Job {
   const { metadata, spec } = job;
   if (spec.manualSelector === true) return job;
   const matchLabels = { "batch.kubernetes.io/controller-uid": metadata.uid };

@@ -1,0 +1,44 @@
+import { matchesSelector, type Pod, resolvePercentage } from "../../model/kubernetes/index.ts";
+import { isTerminating } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { isPodFinished, isPodReady } from "./pod-status.ts";
+import { findPodTask } from "./pod-tasks.ts";
+
+/** Computes how many more pods of each PodDisruptionBudget may be evicted. */
+export function reconcileBudgets(pass: Pass): void {
+  for (const budget of pass.list("PodDisruptionBudget")) {
+    const { selector, minAvailable = 0, maxUnavailable } = budget.spec;
+    const pods = pass
+      .list("Pod")
+      .filter((pod) => matchesSelector(selector, pod.metadata.labels) && !isPodFinished(pod));
+    const expectedPods = countExpectedPods(pass, pods);
+    const currentHealthy = pods.filter((pod) => isPodReady(pod) && !isTerminating(pod)).length;
+    const desiredHealthy =
+      maxUnavailable === undefined
+        ? resolvePercentage(minAvailable, expectedPods, "up")
+        : Math.max(0, expectedPods - resolvePercentage(maxUnavailable, expectedPods, "up"));
+    const disruptionsAllowed = Math.max(0, currentHealthy - desiredHealthy);
+    const observedGeneration = budget.metadata.generation ?? 0;
+    pass.put({
+      ...budget,
+      status: {
+        observedGeneration,
+        expectedPods,
+        currentHealthy,
+        desiredHealthy,
+        disruptionsAllowed,
+      },
+    });
+  }
+}
+
+/** Sums the desired replicas of the pods' workloads. A pod without a replica count counts once. */
+function countExpectedPods(pass: Pass, pods: readonly Pod[]): number {
+  const counts = new Map<string, number>();
+  for (const pod of pods) {
+    const serviceId = findPodTask(pass, pod)?.serviceId ?? "";
+    const replicas = pass.view.services.get(serviceId)?.spec.Mode.Replicated?.Replicas;
+    counts.set(replicas === undefined ? pod.metadata.uid : serviceId, replicas ?? 1);
+  }
+  return [...counts.values()].reduce((sum, count) => sum + count, 0);
+}

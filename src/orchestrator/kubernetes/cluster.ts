@@ -1,0 +1,74 @@
+import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
+import { type NetworkSpec, newSwarmId } from "../../model/index.ts";
+import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
+import { newNetwork } from "../control/networks/create.ts";
+import { reconcileNodes } from "./nodes.ts";
+import type { Pass } from "./pass.ts";
+
+/** The overlay network that all pods share. */
+export const POD_NETWORK = "kubernetes";
+const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
+/** The first of these that no network or node uses becomes the pod subnet. */
+const POD_SUBNETS = ["10.244.0.0/16", "10.245.0.0/16", "100.96.0.0/16", "172.30.0.0/16"];
+
+/** Creates the objects that every cluster has, and keeps the Node objects up to date. */
+export function reconcileCluster(pass: Pass): void {
+  for (const name of BUILT_IN_NAMESPACES) {
+    const labels = { "kubernetes.io/metadata.name": name };
+    pass.put({
+      spec: {},
+      status: { phase: "Active" },
+      ...pass.getOrCreate("Namespace", name, { labels }),
+    });
+  }
+  if (pass.list("StorageClass").length === 0) {
+    const annotations = { [DEFAULT_CLASS_ANNOTATION]: "true" };
+    pass.put({
+      ...pass.getOrCreate("StorageClass", "local", { annotations }),
+      provisioner: "kvorum.io/local",
+      reclaimPolicy: "Delete",
+      volumeBindingMode: "Immediate",
+    });
+  }
+  if (pass.list("IngressClass").length === 0)
+    pass.put({
+      ...pass.getOrCreate("IngressClass", "kvorum"),
+      spec: { controller: "kvorum.io/ingress" },
+    });
+  reconcileNodes(pass);
+}
+
+/** Returns the ID of the pod network. If it is missing, creates it and returns `undefined`. */
+export function ensurePodNetwork(pass: Pass): string | undefined {
+  const id = pass.view.idOf("networks", POD_NETWORK);
+  if (id !== undefined) return id;
+  const subnet = POD_SUBNETS.find((candidate) => isSubnetFree(pass, candidate));
+  const spec: NetworkSpec = {
+    Name: POD_NETWORK,
+    Labels: {},
+    Driver: "overlay",
+    Options: {},
+    Internal: false,
+    Attachable: true,
+    Ingress: false,
+    EnableIPv6: false,
+    IPAM: { Driver: "default", Config: subnet === undefined ? [] : [{ Subnet: subnet }] },
+  };
+  pass.write({ table: "networks", seen: 0, put: newNetwork(newSwarmId(pass.random), spec) });
+  pass.scheduleAt(0);
+  return undefined;
+}
+
+function isSubnetFree({ view }: Pass, cidr: string): boolean {
+  const getBase = (subnet: string): string => subnet.slice(0, subnet.indexOf("/"));
+  const candidate = parseCidr(cidr);
+  const subnets = [...view.networks.entries()].flatMap(([, { ipam }]) =>
+    ipam.Config.flatMap(({ Subnet }) => Subnet ?? []),
+  );
+  const addresses = [...view.nodes.entries()].map(([, { status }]) => status.address);
+  return (
+    ![...addresses, ...subnets.map(getBase)].some((address) =>
+      containsAddress(candidate, address),
+    ) && !subnets.some((subnet) => containsAddress(parseCidr(subnet), getBase(cidr)))
+  );
+}

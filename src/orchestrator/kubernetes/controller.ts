@@ -1,0 +1,105 @@
+import { pause } from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { listResources, type ResourceRow, SWARM_TABLES } from "../../model/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { Waker } from "../waker.ts";
+import { reconcileCluster } from "./cluster.ts";
+import { FAILED_PASS_RETRY_MS, MAX_CHANGES_PER_WRITE } from "./limits.ts";
+import { reconcileNamespace } from "./namespaces.ts";
+import { diffRows, OwnedRowIndex } from "./owned-rows.ts";
+import { Pass } from "./pass.ts";
+
+/** The name under which the pass over cluster-scoped objects is queued. */
+const CLUSTER_SCOPE = "";
+
+/** Reconciles the namespaces whose objects or rows have changed, one at a time. */
+export class KubernetesController {
+  readonly #context: OrchestratorContext;
+  readonly #owned = new OwnedRowIndex();
+  /** The Unix time in milliseconds at which each namespace is due. */
+  readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
+  #view: SwarmView | undefined;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  /** Runs until the signal aborts, which must happen when the leadership term ends. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context.platform;
+    const wake = new Waker(clock);
+    signal.addEventListener("abort", wake.call);
+    while (!signal.aborted) {
+      using _store = this.#context.onceChanged(wake.call, SWARM_TABLES);
+      const view = this.#refresh();
+      const now = clock.wall();
+      const [namespace] = [...this.#queue].find(([, due]) => due <= now) ?? [];
+      if (namespace === undefined) await wake.sleep(Math.min(...this.#queue.values()) - now);
+      else await this.#reconcile(view, namespace, signal);
+    }
+  }
+
+  async #reconcile(view: SwarmView, namespace: string, signal: AbortSignal): Promise<void> {
+    const { platform, logger } = this.#context;
+    const { clock, random } = platform;
+    const startedAt = clock.now();
+    const pass = new Pass({ view, namespace, now: clock.wall(), random, owned: this.#owned });
+    // Deleting the entry moves the namespace to the end of the queue, so that none is starved.
+    this.#queue.delete(namespace);
+    try {
+      if (namespace === CLUSTER_SCOPE) reconcileCluster(pass);
+      else reconcileNamespace(pass);
+      const changes = pass.listChanges();
+      const elapsedMs = clock.now() - startedAt;
+      for (let at = 0; at < changes.length && !signal.aborted; at += MAX_CHANGES_PER_WRITE) {
+        const batch = changes.slice(at, at + MAX_CHANGES_PER_WRITE);
+        const { conflicts } = await this.#context.write(batch, { whole: false });
+        if (conflicts.length > 0) pass.scheduleAt(0);
+      }
+      if (pass.due !== Number.POSITIVE_INFINITY) this.#queue.set(namespace, pass.due);
+      // Leave at least half of the CPU time to the rest of the server.
+      if (elapsedMs >= 1) await pause(clock, elapsedMs, signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      // One object that a controller cannot handle must not stop every server in turn.
+      logger.warn("Failed to reconcile Kubernetes objects; retrying", {
+        namespace,
+        error: getErrorMessage(error),
+      });
+      this.#queue.set(namespace, clock.wall() + FAILED_PASS_RETRY_MS);
+    }
+  }
+
+  /** Reads the store and queues the namespaces that its changes affect. */
+  #refresh(): SwarmView {
+    const previous = this.#view;
+    const view = this.#context.view();
+    this.#view = view;
+    const changed = new Set(this.#owned.update(previous, view));
+    for (const { before, after } of diffRows(previous?.tasks, view.tasks)) {
+      const { Instance, Namespace } = (after ?? before)?.spec ?? {};
+      if (Instance !== undefined && Namespace !== undefined) changed.add(Namespace);
+    }
+    let affectsAll = diffRows(previous?.nodes, view.nodes).next().done !== true;
+    for (const { before, after } of diffRows(previous?.resources, view.resources)) {
+      const { kind, metadata } = (after ?? before)?.object ?? {};
+      changed.add((kind === "Namespace" ? metadata?.name : metadata?.namespace) ?? CLUSTER_SCOPE);
+      affectsAll ||= isSharedResource(before) || isSharedResource(after);
+    }
+    if (affectsAll) {
+      changed.add(CLUSTER_SCOPE);
+      for (const { object } of listResources(view.resources, "Namespace"))
+        changed.add(object.metadata.name);
+    }
+    for (const namespace of changed) this.#queue.set(namespace, 0);
+    return view;
+  }
+}
+
+/** Reports whether an object offers storage or claims node ports, which all namespaces share. */
+function isSharedResource(row: ResourceRow | undefined): boolean {
+  const object = row?.object;
+  if (object?.kind === "Service") return object.spec.type === "LoadBalancer";
+  return ["Ingress", "PersistentVolume", "StorageClass"].includes(object?.kind ?? "");
+}

@@ -1,0 +1,100 @@
+import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
+import { getKindType, normalizeObject } from "../../model/kubernetes/schema/index.ts";
+import { withJobSelector } from "../../server/resource-store/index.ts";
+import { getNextRunTime } from "../next-run.ts";
+import { recordEvent } from "./events.ts";
+import { findJobOutcome } from "./jobs.ts";
+import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
+import { findController, toControllerReference } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+
+const MINUTE_MS = 60_000;
+
+/** Creates a Job for the latest due time of a CronJob, and prunes its finished jobs. */
+export function reconcileCronJob(pass: Pass, cronJob: CronJob): void {
+  const { metadata, spec } = cronJob;
+  const jobs = pass
+    .list("Job")
+    .filter((job) => findController(job)?.uid === metadata.uid)
+    .sort(
+      (a, b) => parseTime(b.metadata.creationTimestamp) - parseTime(a.metadata.creationTimestamp),
+    );
+  const listByOutcome = (type: string | undefined): Job[] =>
+    jobs.filter((job) => findJobOutcome(job)?.type === type);
+  const succeeded = listByOutcome("Complete");
+  for (const job of succeeded.slice(spec.successfulJobsHistoryLimit)) pass.delete(job);
+  for (const job of listByOutcome("Failed").slice(spec.failedJobsHistoryLimit)) pass.delete(job);
+
+  const active = listByOutcome(undefined);
+  const dueAt = spec.suspend ? undefined : findDueTime(pass, cronJob);
+  const starts =
+    dueAt !== undefined && (spec.concurrencyPolicy !== "Forbid" || active.length === 0);
+  // The name is derived from the due time, so a new leader cannot start the same run again.
+  const name = `${metadata.name}-${Math.floor((dueAt ?? 0) / MINUTE_MS)}`;
+  if (starts && pass.get("Job", name) === undefined) {
+    if (spec.concurrencyPolicy === "Replace") for (const job of active.splice(0)) pass.delete(job);
+    active.push(createJob(pass, cronJob, name));
+  }
+  const lastScheduleTime = starts ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
+  const lastSuccessfulTime =
+    succeeded[0]?.status?.completionTime ?? cronJob.status?.lastSuccessfulTime;
+  const references = active.map(({ apiVersion, kind, metadata: { name, uid } }) => ({
+    apiVersion,
+    kind,
+    namespace: pass.namespace,
+    name,
+    uid,
+  }));
+  const status = {
+    ...(references.length > 0 && { active: references }),
+    ...(lastScheduleTime && { lastScheduleTime }),
+    ...(lastSuccessfulTime && { lastSuccessfulTime }),
+  };
+  pass.put({ ...cronJob, status });
+}
+
+/** Returns the latest scheduled time that has passed without a run, and schedules the next pass. */
+function findDueTime(pass: Pass, { metadata, spec, status }: CronJob): number | undefined {
+  const getNext = (after: number): number =>
+    getNextRunTime({ expression: spec.schedule, timeZone: spec.timeZone ?? "" }, after) ??
+    Number.POSITIVE_INFINITY;
+  pass.scheduleAt(getNext(pass.now));
+  const lookbackMs = Math.min(
+    MAX_CRON_LOOKBACK_MS,
+    (spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000,
+  );
+  let low = Math.max(
+    parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp),
+    pass.now - lookbackMs,
+  );
+  if (getNext(low) > pass.now) return undefined;
+  // Binary search, since a suspended CronJob may have missed many thousands of runs.
+  for (let high = pass.now; high - low > 1000; ) {
+    const middle = Math.floor((low + high) / 2);
+    if (getNext(middle) <= pass.now) low = middle;
+    else high = middle;
+  }
+  return getNext(low);
+}
+
+function createJob(pass: Pass, cronJob: CronJob, name: string): Job {
+  const { metadata, spec } = cronJob.spec.jobTemplate;
+  const header = pass.getOrCreate("Job", name, {
+    ...(metadata?.labels && { labels: metadata.labels }),
+    ...(metadata?.annotations && { annotations: metadata.annotations }),
+    generation: 1,
+    ownerReferences: [toControllerReference(cronJob)],
+  });
+  const defaulted: object = normalizeObject(
+    { ...header, spec },
+    getKindType(header.apiVersion, "Job"),
+  );
+  const job = withJobSelector(defaulted as Job);
+  pass.put(job);
+  recordEvent(pass, cronJob, {
+    type: "Normal",
+    reason: "SuccessfulCreate",
+    message: `Created job ${name}`,
+  });
+  return job;
+}

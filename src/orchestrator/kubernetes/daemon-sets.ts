@@ -1,0 +1,59 @@
+import { matchesNodeSelectors } from "../../model/index.ts";
+import type { DaemonSet } from "../../model/kubernetes/index.ts";
+import { omitZeros } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { countPods, filterByRevision, syncPods } from "./pods.ts";
+import { REVISION_LABEL, recordRevision } from "./revisions.ts";
+import { translatePlacement } from "./translate/placement.ts";
+import { withTemplateLabels } from "./translate/task.ts";
+import { buildUpdateConfig, resolveBudget } from "./translate/update.ts";
+import { getTemplateRevision, syncService } from "./workloads.ts";
+
+/** Runs a DaemonSet as a global service, which includes cordoned nodes. */
+export function reconcileDaemonSet(pass: Pass, set: DaemonSet): void {
+  const { metadata, spec } = set;
+  const revision = getTemplateRevision(spec.template);
+  const template = withTemplateLabels(spec.template, { [REVISION_LABEL]: revision });
+  const placement = translatePlacement(template.spec);
+  const desired = [...pass.view.nodes.entries()].filter(
+    ([, node]) =>
+      node.status.state === "ready" &&
+      node.spec.Availability !== "drain" &&
+      matchesNodeSelectors(placement, node),
+  ).length;
+  const { type, rollingUpdate } = spec.updateStrategy;
+  const tasks = syncService(pass, {
+    object: set,
+    pod: { template, revision, instance: { Prefix: metadata.name, Suffix: "id" } },
+    service: {
+      Mode: { Global: {} },
+      UpdateConfig: buildUpdateConfig(
+        spec,
+        type === "OnDelete"
+          ? { Manual: true }
+          : { Budget: resolveBudget(rollingUpdate, desired, "up") },
+      ),
+    },
+    adjust: (task) => ({ ...task, Placement: { ...task.Placement, AllowPaused: true } }),
+  });
+  const live = syncPods(pass, tasks, () => ({ controller: set, template }));
+  recordRevision(pass, set, live);
+  // During a surge a node has two pods. The old one must not count toward a finished rollout.
+  const updated = filterByRevision(live, revision);
+  const updatedNodes = new Set(updated.map(({ nodeId }) => nodeId));
+  const newest = [...updated, ...live.filter(({ nodeId }) => !updatedNodes.has(nodeId))];
+  const counts = countPods(pass, newest, spec.minReadySeconds);
+  const status = {
+    observedGeneration: metadata.generation ?? 0,
+    desiredNumberScheduled: desired,
+    currentNumberScheduled: counts.replicas,
+    numberMisscheduled: 0,
+    numberReady: counts.readyReplicas,
+    ...omitZeros({
+      updatedNumberScheduled: updated.length,
+      numberAvailable: counts.availableReplicas,
+      numberUnavailable: desired - counts.availableReplicas,
+    }),
+  };
+  pass.put({ ...set, status });
+}

@@ -1,0 +1,206 @@
+import type { TaskRow } from "../../model/index.ts";
+import {
+  type Condition,
+  type Deployment,
+  formatTime,
+  getOwn,
+  type KubeObject,
+  parseTime,
+  type ReplicaSet,
+} from "../../model/kubernetes/index.ts";
+import { recordEvent } from "./events.ts";
+import {
+  findCondition,
+  findController,
+  omitZeros,
+  stampConditions,
+  toConditionStatus,
+  toControllerReference,
+  withAnnotation,
+  withMetadata,
+} from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { countPods, filterByRevision, syncPods } from "./pods.ts";
+import { buildReplicaStatus } from "./replica-sets.ts";
+import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
+import { buildUpdateConfig, resolveBudget } from "./translate/update.ts";
+import { getTemplateRevision, syncService } from "./workloads.ts";
+
+const REVISION_ANNOTATION = "deployment.kubernetes.io/revision";
+const HASH_LABEL = "pod-template-hash";
+const LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration";
+
+type DeploymentStatus = NonNullable<Deployment["status"]>;
+
+/**
+ * Runs a Deployment as one service, whose planner performs the rollout. The ReplicaSets only record
+ * the revisions and count their pods, for `kubectl rollout` and Helm.
+ */
+export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
+  const { spec, metadata } = deployment;
+  const history = pass
+    .list("ReplicaSet")
+    .filter((set) => findController(set)?.uid === metadata.uid)
+    .sort((a, b) => getRevisionNumber(b) - getRevisionNumber(a));
+  const current =
+    (spec.paused === true ? history[0] : undefined) ??
+    buildCurrentSet(pass, deployment, history[0]);
+  const older = history.filter((set) => getHash(set) !== getHash(current));
+  const budget = resolveBudget(spec.strategy.rollingUpdate, spec.replicas, "down");
+  const tasks = syncService(pass, {
+    object: deployment,
+    pod: {
+      template: current.spec.template,
+      revision: getHash(current),
+      instance: { Prefix: current.metadata.name, Suffix: "id" },
+    },
+    service: {
+      Mode: { Replicated: { Replicas: spec.replicas } },
+      UpdateConfig: buildUpdateConfig(
+        spec,
+        spec.strategy.type === "Recreate" ? { Recreate: true } : { Budget: budget },
+      ),
+    },
+  });
+  const live = syncPods(pass, tasks, (task) => {
+    const set = older.find((each) => getHash(each) === getTaskRevision(task.spec)) ?? current;
+    return { controller: set, template: set.spec.template };
+  });
+  updateSet(pass, current, live, spec.replicas);
+  for (const [age, set] of older.entries()) {
+    const remaining = filterByRevision(live, getHash(set)).length;
+    if (age >= spec.revisionHistoryLimit && remaining === 0) pass.delete(set);
+    else updateSet(pass, set, live, remaining);
+  }
+
+  const number = String(getRevisionNumber(current));
+  const isNewRevision = getOwn(metadata.annotations, REVISION_ANNOTATION) !== number;
+  if (isNewRevision) {
+    const message = `Rolling out revision ${number} as replica set ${current.metadata.name}`;
+    recordEvent(pass, deployment, { type: "Normal", reason: "ScalingReplicaSet", message });
+  }
+  const counts = countPods(pass, live, spec.minReadySeconds);
+  const isCurrent = getHash(current) === getTemplateRevision(spec.template);
+  const status = {
+    observedGeneration: metadata.generation ?? 0,
+    ...omitZeros({
+      ...counts,
+      updatedReplicas: isCurrent ? filterByRevision(live, getHash(current)).length : 0,
+      unavailableReplicas: Math.max(spec.replicas, counts.replicas) - counts.availableReplicas,
+    }),
+  };
+  const tolerated = spec.strategy.type === "Recreate" ? 0 : budget.MaxUnavailable;
+  const conditions = [
+    buildAvailability(counts.availableReplicas >= spec.replicas - tolerated),
+    buildProgress(pass, deployment, status, { name: current.metadata.name, isNewRevision }),
+  ];
+  pass.put({
+    ...withAnnotation(deployment, REVISION_ANNOTATION, number),
+    status: {
+      ...status,
+      conditions: stampConditions(conditions, deployment.status?.conditions, pass.now),
+    },
+  });
+}
+
+function getRevisionNumber({ metadata }: KubeObject): number {
+  return Number(getOwn(metadata.annotations, REVISION_ANNOTATION)) || 0;
+}
+
+function getHash({ metadata }: ReplicaSet): string {
+  return getOwn(metadata.labels, HASH_LABEL) ?? "";
+}
+
+/** Returns the ReplicaSet for the Deployment's template, numbered as the newest revision. */
+function buildCurrentSet(
+  pass: Pass,
+  deployment: Deployment,
+  newest: ReplicaSet | undefined,
+): ReplicaSet {
+  const { metadata, spec } = deployment;
+  const hash = getTemplateRevision(spec.template);
+  const template = withTemplateLabels(spec.template, { [HASH_LABEL]: hash });
+  const number =
+    newest === undefined ? 1 : getRevisionNumber(newest) + Number(getHash(newest) !== hash);
+  const { [LAST_APPLIED_ANNOTATION]: _applied, ...annotations } = metadata.annotations ?? {};
+  const header = withMetadata(
+    pass.getOrCreate("ReplicaSet", `${metadata.name}-${hash}`, { generation: 1 }),
+    {
+      labels: template.metadata?.labels ?? {},
+      annotations: { ...annotations, [REVISION_ANNOTATION]: String(number) },
+      ownerReferences: [toControllerReference(deployment)],
+    },
+  );
+  const selector = {
+    ...spec.selector,
+    matchLabels: { ...spec.selector.matchLabels, [HASH_LABEL]: hash },
+  };
+  const { replicas, minReadySeconds } = spec;
+  return {
+    ...header,
+    spec: { replicas, selector, template, ...(minReadySeconds && { minReadySeconds }) },
+  };
+}
+
+function updateSet(pass: Pass, set: ReplicaSet, live: readonly TaskRow[], replicas: number): void {
+  const status = buildReplicaStatus(pass, set, filterByRevision(live, getHash(set)));
+  pass.put({ ...set, spec: { ...set.spec, replicas }, status });
+}
+
+function buildAvailability(isAvailable: boolean): Condition {
+  return {
+    type: "Available",
+    status: toConditionStatus(isAvailable),
+    reason: isAvailable ? "MinimumReplicasAvailable" : "MinimumReplicasUnavailable",
+  };
+}
+
+/** Returns the `Progressing` condition. Its update time is the last time that a pod advanced. */
+function buildProgress(
+  pass: Pass,
+  { spec, status: before }: Deployment,
+  status: DeploymentStatus,
+  { name, isNewRevision }: { readonly name: string; readonly isNewRevision: boolean },
+): Condition {
+  const previous = findCondition(before?.conditions, "Progressing");
+  const build = (holds: Condition["status"], reason: string, state: string): Condition => ({
+    type: "Progressing",
+    status: holds,
+    reason,
+    message: `ReplicaSet "${name}" ${state}.`,
+    lastUpdateTime: formatTime(pass.now),
+  });
+  const settle = (next: Condition): Condition =>
+    previous !== undefined && previous.reason === next.reason && !isNewRevision ? previous : next;
+  if (spec.paused === true) return settle(build("Unknown", "DeploymentPaused", "is paused"));
+  const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
+  if ([replicas, updatedReplicas, availableReplicas].every((count) => count === spec.replicas))
+    return settle(build("True", "NewReplicaSetAvailable", "has rolled out"));
+  if (
+    previous?.reason === "NewReplicaSetAvailable" &&
+    !isNewRevision &&
+    replicas === updatedReplicas
+  )
+    return previous;
+  const isStalled =
+    previous !== undefined &&
+    previous.status !== "Unknown" &&
+    !isNewRevision &&
+    !hasProgressed(before ?? {}, status);
+  const since = isStalled ? parseTime(previous.lastUpdateTime ?? "") : pass.now;
+  const deadline = since + spec.progressDeadlineSeconds * 1000;
+  if (isStalled && (previous.status === "False" || deadline <= pass.now))
+    return settle(build("False", "ProgressDeadlineExceeded", "has not progressed in time"));
+  pass.scheduleAt(deadline);
+  return isStalled ? previous : build("True", "ReplicaSetUpdated", "is progressing");
+}
+
+function hasProgressed(before: DeploymentStatus, after: DeploymentStatus): boolean {
+  const countOld = ({ replicas = 0, updatedReplicas = 0 }: DeploymentStatus): number =>
+    replicas - updatedReplicas;
+  const counters = ["updatedReplicas", "readyReplicas", "availableReplicas"] as const;
+  return (
+    countOld(after) < countOld(before) ||
+    counters.some((name) => (after[name] ?? 0) > (before[name] ?? 0))
+  );
+}

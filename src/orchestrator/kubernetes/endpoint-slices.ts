@@ -1,0 +1,89 @@
+import {
+  type EndpointPort,
+  listContainers,
+  matchesSelector,
+  type ObjectReference,
+  type Pod,
+  type Service,
+} from "../../model/kubernetes/index.ts";
+import { MAX_LISTED_ENDPOINTS } from "./limits.ts";
+import { hashValue, isTerminating, toControllerReference } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { isPodFinished, isPodReady } from "./pod-status.ts";
+
+interface Backend {
+  readonly ip: string;
+  readonly ready: boolean;
+  readonly location: { readonly nodeName: string; readonly targetRef: ObjectReference };
+}
+
+/** Lists a Service's pods in an EndpointSlice and in Endpoints. Routing does not read either. */
+export function syncEndpointObjects(pass: Pass, service: Service): void {
+  const { metadata, spec } = service;
+  if (spec.selector === undefined || spec.type === "ExternalName" || isTerminating(service)) return;
+  const selector = { matchLabels: spec.selector };
+  const pods = pass
+    .list("Pod")
+    .filter(
+      (pod) =>
+        matchesSelector(selector, pod.metadata.labels) &&
+        !isPodFinished(pod) &&
+        !isTerminating(pod),
+    )
+    .slice(0, MAX_LISTED_ENDPOINTS);
+  const backends = pods.flatMap(
+    (pod) => toBackend(pod, spec.publishNotReadyAddresses === true) ?? [],
+  );
+  const ports = resolvePorts(service, pods);
+  const ownerReferences = [toControllerReference(service)];
+  const labels = { ...metadata.labels, "kubernetes.io/service-name": metadata.name };
+  pass.put({
+    ...pass.getOrCreate("EndpointSlice", `${metadata.name}-${hashValue(metadata.uid)}`, {
+      labels,
+      ownerReferences,
+    }),
+    addressType: "IPv4",
+    ports,
+    endpoints: backends.map(({ ip, ready, location }) => ({
+      addresses: [ip],
+      conditions: { ready, serving: ready, terminating: false },
+      ...location,
+    })),
+  });
+  const listAddresses = (
+    ready: boolean,
+  ): readonly (Backend["location"] & { readonly ip: string })[] =>
+    backends
+      .filter((backend) => backend.ready === ready)
+      .map(({ ip, location }) => ({ ip, ...location }));
+  const subset = { addresses: listAddresses(true), notReadyAddresses: listAddresses(false), ports };
+  pass.put({
+    ...pass.getOrCreate("Endpoints", metadata.name, { ownerReferences }),
+    subsets: backends.length === 0 ? [] : [subset],
+  });
+}
+
+function toBackend(pod: Pod, isAlwaysReady: boolean): Backend | undefined {
+  const ip = pod.status?.podIP;
+  if (ip === undefined) return undefined;
+  const { name, namespace = "", uid } = pod.metadata;
+  const location = {
+    nodeName: pod.spec.nodeName ?? "",
+    targetRef: { kind: "Pod", namespace, name, uid },
+  };
+  return { ip, ready: isAlwaysReady || isPodReady(pod), location };
+}
+
+/** Resolves named target ports against the first pod that has them. */
+function resolvePorts({ spec }: Service, pods: readonly Pod[]): readonly EndpointPort[] {
+  const declared = pods.flatMap((pod) =>
+    listContainers(pod.spec).flatMap(({ ports = [] }) => ports),
+  );
+  return (spec.ports ?? []).flatMap(({ name = "", protocol, targetPort }) => {
+    const port =
+      typeof targetPort === "number"
+        ? targetPort
+        : declared.find((each) => each.name === targetPort)?.containerPort;
+    return port === undefined ? [] : { name, port, protocol };
+  });
+}

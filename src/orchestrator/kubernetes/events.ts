@@ -1,0 +1,68 @@
+import { formatTime, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
+import { EVENT_TTL_MS, MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
+import { hashValue, isTerminating } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+
+export interface EventReport {
+  readonly type: "Normal" | "Warning";
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** Leaves room for the suffix within the 253 characters of a name. */
+const MAX_PREFIX_LENGTH = 240;
+
+/** Records an occurrence. Repeats increment the count of the existing event. */
+export function recordEvent(pass: Pass, about: KubeObject, report: EventReport): void {
+  const namespace = pass.get("Namespace", pass.namespace);
+  if (namespace === undefined || isTerminating(namespace)) return;
+  const name = getEventName(about, report);
+  const existing = pass.get("Event", name);
+  const { apiVersion, kind, metadata } = about;
+  pass.put({
+    ...pass.getOrCreate("Event", name),
+    ...report,
+    involvedObject: {
+      apiVersion,
+      kind,
+      namespace: pass.namespace,
+      name: metadata.name,
+      uid: metadata.uid,
+    },
+    source: { component: "kvorum" },
+    count: (existing?.count ?? 0) + 1,
+    firstTimestamp: existing?.firstTimestamp ?? formatTime(pass.now),
+    lastTimestamp: formatTime(pass.now),
+  });
+}
+
+/** Records a lasting problem, unless its event already exists. */
+export function recordWarning(
+  pass: Pass,
+  about: KubeObject,
+  reason: string,
+  message: string,
+): void {
+  const report = { type: "Warning", reason, message } as const;
+  const hasRoom = pass.list("Event").length < MAX_EVENTS_PER_NAMESPACE;
+  if (hasRoom && pass.get("Event", getEventName(about, report)) === undefined)
+    recordEvent(pass, about, report);
+}
+
+/** Deletes expired events, and the oldest ones if the namespace has too many. */
+export function expireEvents(pass: Pass): void {
+  const events = pass.list("Event").map((event) => ({
+    event,
+    expiresAt: parseTime(event.lastTimestamp ?? event.metadata.creationTimestamp) + EVENT_TTL_MS,
+  }));
+  for (const [rank, { event, expiresAt }] of events
+    .sort((a, b) => b.expiresAt - a.expiresAt)
+    .entries()) {
+    if (rank >= MAX_EVENTS_PER_NAMESPACE || expiresAt <= pass.now) pass.remove(event);
+    else pass.scheduleAt(expiresAt);
+  }
+}
+
+function getEventName({ metadata }: KubeObject, { reason, message }: EventReport): string {
+  return `${metadata.name.slice(0, MAX_PREFIX_LENGTH)}.${hashValue([metadata.uid, reason, message])}`;
+}

@@ -1,0 +1,51 @@
+import {
+  type AnyObject,
+  isKind,
+  KIND_NAMES,
+  KINDS,
+  type OwnerReference,
+} from "../../model/kubernetes/index.ts";
+import { isTerminating, withoutFinalizer } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+
+export function listNamespacedObjects(pass: Pass): readonly AnyObject[] {
+  return KIND_NAMES.filter((kind) => KINDS[kind].namespaced).flatMap((kind) => pass.list(kind));
+}
+
+/** Deletes objects whose owners are gone, and carries out orphan and foreground deletions. */
+export function collectGarbage(pass: Pass): void {
+  const objects = listNamespacedObjects(pass);
+  const referenced = new Set<string>();
+  for (const object of objects) {
+    const references = object.metadata.ownerReferences ?? [];
+    for (const { uid } of references) referenced.add(uid);
+    const states = references.map((reference) => getOwnerState(pass, reference));
+    if (states.includes("orphaning")) {
+      const { ownerReferences: _all, ...metadata } = object.metadata;
+      const ownerReferences = references.filter((_, at) => states[at] !== "orphaning");
+      pass.put({
+        ...object,
+        metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
+      });
+    } else if (states.length > 0 && states.every((state) => state === "gone")) pass.delete(object);
+  }
+  for (const object of objects) {
+    if (!isTerminating(object) || referenced.has(object.metadata.uid)) continue;
+    const finalized = withoutFinalizer(withoutFinalizer(object, "orphan"), "foregroundDeletion");
+    pass.put(finalized);
+    pass.delete(finalized);
+  }
+}
+
+function getOwnerState(
+  pass: Pass,
+  { kind, name, uid }: OwnerReference,
+): "present" | "orphaning" | "gone" {
+  // An owner of an unknown kind cannot be looked up, so its dependents are never collected.
+  if (!isKind(kind)) return "present";
+  const owner = pass.get(kind, name);
+  if (owner?.metadata.uid !== uid) return "gone";
+  const finalizers = isTerminating(owner) ? (owner.metadata.finalizers ?? []) : [];
+  if (finalizers.includes("orphan")) return "orphaning";
+  return finalizers.includes("foregroundDeletion") ? "gone" : "present";
+}

@@ -1,0 +1,55 @@
+import type { RouteRule, RouteSpec } from "../../model/index.ts";
+import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
+import { buildLoadBalancerStatus } from "./nodes.ts";
+import { qualifyName, toOwner } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { getEndpointName } from "./services.ts";
+
+/** Translates each Ingress to a route, whatever its class, and reports its addresses. */
+export function reconcileIngresses(pass: Pass): void {
+  const ingresses = pass.list("Ingress");
+  pass.syncRows(
+    "routes",
+    ingresses.map((ingress) => translateIngress(pass.namespace, ingress)),
+  );
+  for (const ingress of ingresses)
+    pass.put({ ...ingress, status: buildLoadBalancerStatus(pass.view) });
+}
+
+function translateIngress(namespace: string, ingress: Ingress): RouteSpec {
+  const { rules = [], tls = [], defaultBackend } = ingress.spec;
+  const buildRules = (
+    { service }: IngressBackend,
+    rule: Omit<RouteRule, "Backend">,
+  ): readonly RouteRule[] => {
+    const port = service?.port?.name ?? service?.port?.number;
+    if (service === undefined || port === undefined) return [];
+    return [
+      {
+        ...rule,
+        Backend: { Kind: "endpoint", Name: getEndpointName(namespace, service.name), Port: port },
+      },
+    ];
+  };
+  return {
+    Name: qualifyName(namespace, ingress.metadata.name),
+    Labels: {},
+    Namespace: namespace,
+    Owner: toOwner(ingress),
+    Rules: [
+      ...rules.flatMap(({ host = "", http }) =>
+        (http?.paths ?? []).flatMap(({ path = "/", pathType, backend }) =>
+          buildRules(backend, {
+            Host: host,
+            Path: path,
+            Match: pathType === "Exact" ? "exact" : "prefix",
+          }),
+        ),
+      ),
+      ...buildRules(defaultBackend ?? {}, { Host: "", Path: "/", Match: "default" }),
+    ],
+    Tls: tls.flatMap(({ hosts = [], secretName }) =>
+      secretName === undefined ? [] : { Hosts: hosts, Secret: qualifyName(namespace, secretName) },
+    ),
+  };
+}

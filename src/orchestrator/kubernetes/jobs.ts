@@ -1,0 +1,146 @@
+import {
+  getResourceId,
+  mapTaskContainers,
+  type TaskRow,
+  type TaskSpec,
+} from "../../model/index.ts";
+import { type Condition, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
+import { recordEvent } from "./events.ts";
+import { findCondition, omitZeros, stampConditions } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { countPods, syncPods } from "./pods.ts";
+import { findService, getTemplateRevision, syncService } from "./workloads.ts";
+
+const DEFAULT_BACKOFF_LIMIT = 6;
+
+/** Returns the condition that ended a job, if it has ended. */
+export function findJobOutcome({ status }: Job): Condition | undefined {
+  return (
+    findCondition(status?.conditions, "Complete") ?? findCondition(status?.conditions, "Failed")
+  );
+}
+
+/** Runs a Job as a replicated job, and deletes it when its time to live has passed. */
+export function reconcileJob(pass: Pass, job: Job): void {
+  const { metadata, spec } = job;
+  const { template, parallelism = 1, backoffLimit = DEFAULT_BACKOFF_LIMIT } = spec;
+  const service = findService(pass, job);
+  // Changing the number of completions would start the service's run again.
+  const completions =
+    service?.spec.Mode.ReplicatedJob?.TotalCompletions ??
+    spec.completions ??
+    Math.max(1, parallelism);
+  const previous = findJobOutcome(job);
+  const tasks = syncService(pass, {
+    object: job,
+    pod: {
+      template,
+      revision: getTemplateRevision(template),
+      instance: { Prefix: metadata.name, Suffix: "id" },
+    },
+    service: {
+      Mode: {
+        ReplicatedJob: {
+          MaxConcurrent: Math.max(1, parallelism),
+          TotalCompletions: completions,
+          MaxFailures: backoffLimit,
+        },
+      },
+      Suspended: spec.suspend === true || parallelism === 0 || previous?.type === "Failed",
+    },
+    adjust: (task) => ({
+      ...(spec.completionMode === "Indexed" ? withCompletionIndex(task) : task),
+      RestartPolicy: { Condition: "on-failure" },
+    }),
+  });
+  const live = syncPods(pass, tasks, () => ({ controller: job, template }));
+  const succeeded = countTasks(tasks, "complete");
+  const startTime =
+    spec.suspend === true ? undefined : (job.status?.startTime ?? formatTime(pass.now));
+  const hasFailed = service?.job?.failedAt !== undefined;
+  const outcome =
+    previous ??
+    decideOutcome(pass, job, { isComplete: succeeded >= completions, hasFailed, startTime });
+  if (outcome !== undefined && previous === undefined) {
+    const type = outcome.type === "Failed" ? "Warning" : "Normal";
+    recordEvent(pass, job, { type, reason: outcome.reason ?? "", message: outcome.message ?? "" });
+  }
+  const suspended = { type: "Suspended", status: "True", reason: "JobSuspended" } as const;
+  const state = outcome ?? (spec.suspend === true ? suspended : undefined);
+  const status = {
+    ...(state && { conditions: stampConditions([state], job.status?.conditions, pass.now) }),
+    ...(startTime && { startTime }),
+    ...(outcome?.type === "Complete" && {
+      completionTime: job.status?.completionTime ?? formatTime(pass.now),
+    }),
+    ready: countPods(pass, live).readyReplicas,
+    ...omitZeros({
+      active: live.length,
+      succeeded: Math.max(succeeded, job.status?.succeeded ?? 0),
+      failed: Math.max(
+        countTasks(tasks, "failed") + countTasks(tasks, "rejected"),
+        job.status?.failed ?? 0,
+      ),
+    }),
+  };
+  pass.put({ ...job, status });
+  expireJob(pass, { ...job, status });
+}
+
+function countTasks(tasks: readonly TaskRow[], state: TaskRow["status"]["state"]): number {
+  return tasks.filter(({ status }) => status.state === state).length;
+}
+
+function withCompletionIndex(task: TaskSpec): TaskSpec {
+  return mapTaskContainers(task, (container) => ({
+    ...container,
+    EnvSources: [
+      { Name: "JOB_COMPLETION_INDEX", Field: "ordinal" },
+      ...(container.EnvSources ?? []),
+    ],
+  }));
+}
+
+function decideOutcome(
+  pass: Pass,
+  { spec }: Job,
+  run: {
+    readonly isComplete: boolean;
+    readonly hasFailed: boolean;
+    readonly startTime: string | undefined;
+  },
+): Condition | undefined {
+  const fail = (reason: string, message: string): Condition => ({
+    type: "Failed",
+    status: "True",
+    reason,
+    message,
+  });
+  if (run.isComplete)
+    return {
+      type: "Complete",
+      status: "True",
+      reason: "CompletionsReached",
+      message: "All pods have succeeded",
+    };
+  if (run.hasFailed)
+    return fail("BackoffLimitExceeded", "Pods have failed more often than backoffLimit allows");
+  if (run.startTime === undefined || spec.activeDeadlineSeconds === undefined) return undefined;
+  const deadline = parseTime(run.startTime) + spec.activeDeadlineSeconds * 1000;
+  if (deadline <= pass.now)
+    return fail("DeadlineExceeded", "The job ran longer than activeDeadlineSeconds");
+  pass.scheduleAt(deadline);
+  return undefined;
+}
+
+function expireJob(pass: Pass, job: Job): void {
+  const finishedAt = findJobOutcome(job)?.lastTransitionTime;
+  const ttlSeconds = job.spec.ttlSecondsAfterFinished;
+  if (finishedAt === undefined || ttlSeconds === undefined) return;
+  // Store the outcome first, so that clients that wait for it see it.
+  const stored = pass.view.resources.get(getResourceId(job))?.object;
+  const expiresAt = parseTime(finishedAt) + ttlSeconds * 1000;
+  if (expiresAt <= pass.now && stored?.kind === "Job" && findJobOutcome(stored) !== undefined)
+    pass.delete(job);
+  else pass.scheduleAt(expiresAt);
+}

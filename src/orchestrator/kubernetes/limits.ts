@@ -1,0 +1,18 @@
+/** Maximum number of changes in one log entry. A pass with more is written in several entries. */
+export const MAX_CHANGES_PER_WRITE = 200;
+/** Delay before a namespace whose pass failed is reconciled again. */
+export const FAILED_PASS_RETRY_MS = 5000;
+/** Events expire after an hour, as in Kubernetes. */
+export const EVENT_TTL_MS = 3_600_000;
+/** The oldest events of a namespace are deleted when it has more than this many. */
+export const MAX_EVENTS_PER_NAMESPACE = 1000;
+/** Maximum number of node addresses in the status of a load balancer or ingress. */
+export const MAX_LOAD_BALANCER_ADDRESSES = 10;
+/** Maximum number of addresses that an EndpointSlice lists. Routing is not limited by it. */
+export const MAX_LISTED_ENDPOINTS = 1000;
+/** A CronJob starts only its latest missed run, and looks for it at most this far back. */
+export const MAX_CRON_LOOKBACK_MS = 366 * 86_400_000;
+/** Host names and service names are DNS labels. */
+export const MAX_LABEL_LENGTH = 63;
+/** Longer grace periods are shortened to 20 days, which a timer and a timestamp can both hold. */
+export const MAX_GRACE_SECONDS = 20 * 86_400;

@@ -1,0 +1,56 @@
+import type { Kind, Namespace, ObjectOf } from "../../model/kubernetes/index.ts";
+import { reconcileBudgets } from "./budgets.ts";
+import { reconcileClaims } from "./claims.ts";
+import { reconcileCronJob } from "./cron-jobs.ts";
+import { reconcileDaemonSet } from "./daemon-sets.ts";
+import { reconcileData } from "./data.ts";
+import { reconcileDeployment } from "./deployments.ts";
+import { expireEvents } from "./events.ts";
+import { collectGarbage, listNamespacedObjects } from "./garbage.ts";
+import { reconcileIngresses } from "./ingresses.ts";
+import { reconcileJob } from "./jobs.ts";
+import { findController, isTerminating } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { reconcilePods } from "./pods.ts";
+import { reconcileReplicaSet } from "./replica-sets.ts";
+import { reconcileServices } from "./services.ts";
+import { reconcileStatefulSet } from "./stateful-sets.ts";
+import { removeUnusedServices } from "./workloads.ts";
+
+/** Runs every controller on one namespace. Later controllers read what earlier ones staged. */
+export function reconcileNamespace(pass: Pass): void {
+  const namespace = pass.get("Namespace", pass.namespace);
+  if (namespace !== undefined && isTerminating(namespace)) emptyNamespace(pass, namespace);
+  else if (namespace !== undefined) pass.put(pass.getOrCreate("ServiceAccount", "default"));
+  collectGarbage(pass);
+  reconcileData(pass);
+  reconcilePods(pass);
+  reconcileWorkloads(pass);
+  removeUnusedServices(pass);
+  reconcileClaims(pass);
+  reconcileServices(pass);
+  reconcileIngresses(pass);
+  reconcileBudgets(pass);
+  expireEvents(pass);
+}
+
+function reconcileWorkloads(pass: Pass): void {
+  const listActive = <K extends Kind>(kind: K): readonly ObjectOf<K>[] =>
+    pass.list(kind).filter((object) => !isTerminating(object));
+  for (const deployment of listActive("Deployment")) reconcileDeployment(pass, deployment);
+  for (const set of [...listActive("ReplicaSet"), ...listActive("ReplicationController")]) {
+    // A Deployment runs the pods of all its ReplicaSets as one service.
+    if (findController(set)?.kind !== "Deployment") reconcileReplicaSet(pass, set);
+  }
+  for (const set of listActive("StatefulSet")) reconcileStatefulSet(pass, set);
+  for (const set of listActive("DaemonSet")) reconcileDaemonSet(pass, set);
+  for (const job of listActive("Job")) reconcileJob(pass, job);
+  for (const cronJob of listActive("CronJob")) reconcileCronJob(pass, cronJob);
+}
+
+/** Deletes the contents of a terminating namespace, and then the namespace itself. */
+function emptyNamespace(pass: Pass, namespace: Namespace): void {
+  const objects = listNamespacedObjects(pass);
+  for (const object of objects) pass.delete(object);
+  if (objects.length === 0 && namespace.metadata.finalizers === undefined) pass.remove(namespace);
+}

@@ -1,0 +1,146 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  getNodeLabels,
+  type NodeRow,
+  type NodeSpec,
+  normalizeArchitecture,
+} from "../../model/index.ts";
+import {
+  canonicalizeQuantity,
+  getOwn,
+  KUBERNETES_VERSION,
+  type LoadBalancerStatus,
+  type Node,
+  type StringMap,
+} from "../../model/kubernetes/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
+import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
+import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
+import {
+  hashValue,
+  stampConditions,
+  toConditionStatus,
+  withAnnotation,
+  withMetadata,
+} from "./objects.ts";
+import type { Pass } from "./pass.ts";
+
+/** A digest of the node spec that the object was built from, which shows who changed it since. */
+const SPEC_HASH_ANNOTATION = "kvorum.io/spec-hash";
+const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";
+const ID_SUFFIX_LENGTH = 6;
+
+const nameCache = new WeakMap<object, ReadonlyMap<string, string>>();
+
+/** Maps node IDs to Node names. Nodes that share a host name are told apart by a suffix. */
+export function getNodeNames({ nodes }: SwarmView): ReadonlyMap<string, string> {
+  const cached = nameCache.get(nodes.root);
+  if (cached !== undefined) return cached;
+  const rows = Array.from(nodes.entries(), ([, node]) => node).filter(
+    (node) => node.description !== undefined && !hasLeftCluster(node),
+  );
+  const names = new Map<string, string>();
+  const taken = new Set<string>();
+  for (const node of rows.sort((a, b) => a.createIndex - b.createIndex)) {
+    const host = (getNodeLabels(node)["kubernetes.io/hostname"] ?? "").replace(/[^a-z0-9.-]/g, "-");
+    const name = taken.has(host) ? `${host}-${node.id.slice(0, ID_SUFFIX_LENGTH)}` : host;
+    taken.add(name);
+    names.set(node.id, name);
+  }
+  nameCache.set(nodes.root, names);
+  return names;
+}
+
+/** Returns the status of a load balancer or ingress: every node serves it. */
+export function buildLoadBalancerStatus({ nodes }: SwarmView): LoadBalancerStatus {
+  const addresses = new Set<string>();
+  for (const [, { status }] of nodes.entries()) {
+    if (addresses.size === MAX_LOAD_BALANCER_ADDRESSES) break;
+    if (status.state === "ready") addresses.add(status.address);
+  }
+  return { loadBalancer: { ingress: [...addresses].sort().map((ip) => ({ ip })) } };
+}
+
+/** Mirrors each node as a Node object, and applies edits of its labels and `unschedulable`. */
+export function reconcileNodes(pass: Pass): void {
+  const names = getNodeNames(pass.view);
+  for (const [id, row] of pass.view.nodes.entries()) {
+    const name = names.get(id);
+    if (name === undefined) continue;
+    const object = pass.get("Node", name);
+    const isCurrent = getOwn(object?.metadata.annotations, SPEC_HASH_ANNOTATION) === hashSpec(row);
+    const spec = object !== undefined && isCurrent ? readNodeSpec(row, object) : row.spec;
+    if (deepEqual(spec, row.spec)) pass.put(buildNode(pass, row, name));
+    else
+      pass.write({
+        table: "nodes",
+        seen: row.modifyIndex,
+        put: { ...omitStoreMetadata(row), spec },
+      });
+  }
+  const known = new Set(names.values());
+  for (const object of pass.list("Node")) if (!known.has(object.metadata.name)) pass.remove(object);
+}
+
+function hashSpec({ id, spec }: NodeRow): string {
+  return hashValue([id, spec]);
+}
+
+function getBuiltInLabels(row: NodeRow): StringMap {
+  const labels = getNodeLabels({ ...row, spec: { ...row.spec, Labels: {} } });
+  return row.spec.Role === "manager" ? { ...labels, [CONTROL_PLANE_LABEL]: "" } : labels;
+}
+
+function readNodeSpec(row: NodeRow, { metadata, spec }: Node): NodeSpec {
+  const builtIn = getBuiltInLabels(row);
+  const labels = Object.entries(metadata.labels ?? {}).filter(
+    ([key]) => !Object.hasOwn(builtIn, key),
+  );
+  const shadowed = Object.entries(row.spec.Labels).filter(([key]) => Object.hasOwn(builtIn, key));
+  const cordoned = row.spec.Availability === "drain" ? "drain" : "pause";
+  return {
+    ...row.spec,
+    Labels: Object.fromEntries([...labels, ...shadowed]),
+    Availability: spec?.unschedulable === true ? cordoned : "active",
+  };
+}
+
+function buildNode(pass: Pass, row: NodeRow, name: string): Node {
+  const existing = pass.get("Node", name);
+  const labels = { ...row.spec.Labels, ...getBuiltInLabels(row) };
+  const header = withMetadata(pass.getOrCreate("Node", name), { labels });
+  const { unschedulable: _previous, ...spec } = existing?.spec ?? {};
+  const { Resources, Platform, Engine } = row.description ?? {};
+  const capacity = {
+    cpu: canonicalizeQuantity(`${Math.round((Resources?.NanoCPUs ?? 0) / 1e6)}m`) ?? "0",
+    memory: canonicalizeQuantity(`${Math.floor((Resources?.MemoryBytes ?? 0) / 1024)}Ki`) ?? "0",
+    pods: canonicalizeQuantity(String(MAX_REPLICAS_PER_NODE)) ?? "0",
+  };
+  const isReady = row.status.state === "ready";
+  const ready = {
+    type: "Ready",
+    status: toConditionStatus(isReady),
+    reason: isReady ? "AgentReady" : "AgentNotReady",
+    ...(row.status.message !== "" && { message: row.status.message }),
+  };
+  return {
+    ...withAnnotation(header, SPEC_HASH_ANNOTATION, hashSpec(row)),
+    spec: { ...spec, ...(row.spec.Availability !== "active" && { unschedulable: true }) },
+    status: {
+      capacity,
+      allocatable: capacity,
+      conditions: stampConditions([ready], existing?.status?.conditions, pass.now),
+      addresses: [
+        { type: "InternalIP", address: row.status.address },
+        { type: "Hostname", address: name },
+      ],
+      nodeInfo: {
+        architecture: normalizeArchitecture(Platform?.Architecture ?? ""),
+        operatingSystem: Platform?.OS ?? "",
+        containerRuntimeVersion: Engine?.EngineVersion ? `docker://${Engine.EngineVersion}` : "",
+        kubeletVersion: KUBERNETES_VERSION,
+      },
+    },
+  };
+}

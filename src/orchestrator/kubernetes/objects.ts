@@ -1,0 +1,94 @@
+import { createHash } from "node:crypto";
+import type { Owner } from "../../model/index.ts";
+import type {
+  Condition,
+  KubeObject,
+  ObjectMeta,
+  OwnerReference,
+} from "../../model/kubernetes/index.ts";
+import { formatTime } from "../../model/kubernetes/index.ts";
+
+const HASH_LENGTH = 10;
+
+/** Returns a short digest of a JSON value that does not depend on the order of its keys. */
+export function hashValue(value: unknown): string {
+  const canonical = JSON.stringify(value, (_key, field: unknown) =>
+    typeof field === "object" && field !== null && !Array.isArray(field)
+      ? Object.fromEntries(Object.entries(field).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : field,
+  );
+  return createHash("sha256").update(canonical).digest("hex").slice(0, HASH_LENGTH);
+}
+
+/** Returns a UUID that is always the same for the same seed. */
+export function deriveUid(seed: string): string {
+  const hex = createHash("sha256").update(seed).digest("hex");
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
+}
+
+/** Returns the name of a secret, config, volume or route, which Docker clients cannot choose. */
+export function qualifyName(namespace: string, name: string): string {
+  return `${namespace}/${name}`;
+}
+
+export function toOwner({ kind, metadata }: KubeObject): Owner {
+  return { FrontEnd: "kubernetes", Kind: kind, Name: metadata.name, Uid: metadata.uid };
+}
+
+export function toControllerReference({ apiVersion, kind, metadata }: KubeObject): OwnerReference {
+  const { name, uid } = metadata;
+  return { apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true };
+}
+
+export function findController({ metadata }: KubeObject): OwnerReference | undefined {
+  return metadata.ownerReferences?.find(({ controller }) => controller === true);
+}
+
+export function isTerminating({ metadata }: KubeObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}
+
+export function withMetadata<T extends KubeObject>(object: T, fields: Partial<ObjectMeta>): T {
+  return { ...object, metadata: { ...object.metadata, ...fields } };
+}
+
+export function withAnnotation<T extends KubeObject>(object: T, key: string, value: string): T {
+  return withMetadata(object, { annotations: { ...object.metadata.annotations, [key]: value } });
+}
+
+export function withoutFinalizer<T extends KubeObject>(object: T, name: string): T {
+  const { finalizers = [], ...metadata } = object.metadata;
+  const others = finalizers.filter((finalizer) => finalizer !== name);
+  return { ...object, metadata: { ...metadata, ...(others.length > 0 && { finalizers: others }) } };
+}
+
+export function findCondition(
+  conditions: readonly Condition[] | undefined,
+  type: string,
+): Condition | undefined {
+  return conditions?.find((condition) => condition.type === type);
+}
+
+/** Sets the transition time of each condition, keeping it if the status has not changed. */
+export function stampConditions(
+  conditions: readonly Condition[],
+  previous: readonly Condition[] | undefined,
+  now: number,
+): readonly Condition[] {
+  return conditions.map((condition) => {
+    const before = findCondition(previous, condition.type);
+    const retained = before?.status === condition.status ? before.lastTransitionTime : undefined;
+    return { ...condition, lastTransitionTime: retained ?? formatTime(now) };
+  });
+}
+
+export function toConditionStatus(holds: boolean): "True" | "False" {
+  return holds ? "True" : "False";
+}
+
+/** Omits the counters that are zero, as Kubernetes does for optional status fields. */
+export function omitZeros<T extends Record<string, number>>(counters: T): Partial<T> {
+  return Object.fromEntries(
+    Object.entries(counters).filter(([, count]) => count > 0),
+  ) as Partial<T>;
+}

@@ -1,0 +1,172 @@
+import type { Random } from "../../lib/platform/index.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  buildResourceId,
+  deleteResource,
+  getResource,
+  getResourceId,
+  listResources,
+  newSwarmId,
+  putResource,
+  type SwarmChange,
+  type SwarmRows,
+} from "../../model/index.ts";
+import {
+  type AnyObject,
+  formatTime,
+  getApiVersion,
+  KINDS,
+  type Kind,
+  type KubeObject,
+  type ObjectMeta,
+  type ObjectOf,
+} from "../../model/kubernetes/index.ts";
+import { newUuid } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { MAX_GRACE_SECONDS } from "./limits.ts";
+import { withMetadata } from "./objects.ts";
+import type { OwnedRowIndex, OwnedTable } from "./owned-rows.ts";
+
+export interface PassOptions {
+  readonly view: SwarmView;
+  /** Empty for the pass over cluster-scoped objects. */
+  readonly namespace: string;
+  /** Unix time in milliseconds. */
+  readonly now: number;
+  readonly random: Random;
+  readonly owned: OwnedRowIndex;
+}
+
+/** Tables whose rows consist of a spec that a controller derives from one object. */
+type DerivedTable = "secrets" | "configs" | "endpoints" | "routes";
+
+/**
+ * One reconciliation of a namespace. Controllers read objects from it and stage changes, which
+ * later reads in the same pass see. It performs no I/O.
+ */
+export class Pass {
+  readonly view: SwarmView;
+  readonly namespace: string;
+  readonly now: number;
+  readonly random: Random;
+  /** Unix time in milliseconds at which the namespace needs another pass even without a change. */
+  due = Number.POSITIVE_INFINITY;
+  readonly #owned: OwnedRowIndex;
+  /** Staged objects by row ID. `undefined` marks a deletion. */
+  readonly #staged = new Map<string, AnyObject | undefined>();
+  readonly #rowChanges: SwarmChange[] = [];
+
+  constructor({ view, namespace, now, random, owned }: PassOptions) {
+    this.view = view;
+    this.namespace = namespace;
+    this.now = now;
+    this.random = random;
+    this.#owned = owned;
+  }
+
+  get<K extends Kind>(kind: K, name: string): ObjectOf<K> | undefined {
+    const namespace = this.#getScope(kind);
+    const id = buildResourceId(kind, namespace, name);
+    return this.#staged.has(id)
+      ? (this.#staged.get(id) as ObjectOf<K> | undefined)
+      : getResource(this.view.resources, kind, namespace, name)?.object;
+  }
+
+  /** Lists the objects of a kind in this namespace, or all of them if it is cluster-scoped. */
+  list<K extends Kind>(kind: K): readonly ObjectOf<K>[] {
+    const stored = listResources(this.view.resources, kind, this.#getScope(kind))
+      .filter(({ id }) => !this.#staged.has(id))
+      .map(({ object }) => object);
+    const staged = [...this.#staged.values()].filter((object) => object?.kind === kind);
+    return [...stored, ...(staged as ObjectOf<K>[])].sort((a: KubeObject, b: KubeObject) =>
+      a.metadata.name < b.metadata.name ? -1 : 1,
+    );
+  }
+
+  /** Returns the stored object, or the header of a new one with this name. */
+  getOrCreate<K extends Kind>(
+    kind: K,
+    name: string,
+    fields: Partial<ObjectMeta> = {},
+  ): KubeObject<K> {
+    const existing: KubeObject | undefined = this.get(kind, name);
+    if (existing !== undefined) return existing as KubeObject<K>;
+    const metadata = {
+      name,
+      ...(KINDS[kind].namespaced && { namespace: this.namespace }),
+      uid: newUuid(this.random),
+      creationTimestamp: formatTime(this.now),
+      ...fields,
+    };
+    return { apiVersion: getApiVersion(kind), kind, metadata };
+  }
+
+  /** Stages an object. Nothing is written if it equals the stored one. */
+  put(object: AnyObject): void {
+    this.#staged.set(getResourceId(object), object);
+  }
+
+  /** Removes an object immediately. */
+  remove(object: KubeObject): void {
+    this.#staged.set(getResourceId(object), undefined);
+  }
+
+  /** Deletes an object as the API does: pods and objects with finalizers only start terminating. */
+  delete(object: AnyObject): void {
+    const { finalizers = [], deletionTimestamp } = object.metadata;
+    if (object.kind !== "Pod" && finalizers.length === 0) this.remove(object);
+    else if (deletionTimestamp === undefined) {
+      const wanted = object.kind === "Pod" ? object.spec.terminationGracePeriodSeconds : 0;
+      const grace = Math.min(wanted, MAX_GRACE_SECONDS);
+      const end = formatTime(this.now + grace * 1000);
+      this.put(withMetadata(object, { deletionTimestamp: end, deletionGracePeriodSeconds: grace }));
+    }
+  }
+
+  /** Returns the rows of a table that were derived from objects in this namespace. */
+  listOwned<T extends OwnedTable>(table: T): readonly SwarmRows[T][] {
+    return this.#owned.list(table, this.namespace);
+  }
+
+  /** Stages a change to a row of the workload model. */
+  write(change: SwarmChange): void {
+    this.#rowChanges.push(change);
+  }
+
+  /** Makes the namespace's rows in a table match these specs. */
+  syncRows<T extends DerivedTable>(table: T, specs: readonly SwarmRows[T]["spec"][]): void {
+    const stale = new Map(this.listOwned(table).map((row) => [row.spec.Name, row]));
+    for (const spec of specs) {
+      const row = stale.get(spec.Name);
+      stale.delete(spec.Name);
+      if (deepEqual(row?.spec, spec)) continue;
+      const put = { id: row?.id ?? newSwarmId(this.random), spec };
+      this.write({ table, seen: row?.modifyIndex ?? 0, put } as SwarmChange);
+    }
+    for (const { id, modifyIndex } of stale.values())
+      this.write({ table, seen: modifyIndex, delete: id });
+  }
+
+  scheduleAt(time: number): void {
+    this.due = Math.min(this.due, time);
+  }
+
+  /** Returns the staged changes. Pods come first, so that no status counts a pod before it exists. */
+  listChanges(): readonly SwarmChange[] {
+    const pods: SwarmChange[] = [];
+    const others: SwarmChange[] = [];
+    for (const [id, object] of this.#staged) {
+      const row = this.view.resources.get(id);
+      const list = (object ?? row?.object)?.kind === "Pod" ? pods : others;
+      if (object === undefined) {
+        if (row !== undefined) list.push(deleteResource(row));
+      } else if (!deepEqual(row?.object, object))
+        list.push(putResource(object, row?.modifyIndex ?? 0));
+    }
+    return [...this.#rowChanges, ...pods, ...others];
+  }
+
+  #getScope(kind: Kind): string {
+    return KINDS[kind].namespaced ? this.namespace : "";
+  }
+}

@@ -1,0 +1,172 @@
+import {
+  type ContainerExit,
+  type ContainerWaitReason,
+  isOnLostNode,
+  isTaskReady,
+  type ContainerStatus as TaskContainerStatus,
+  type TaskRow,
+} from "../../model/index.ts";
+import {
+  type Condition,
+  type Container,
+  type ContainerState,
+  type ContainerStatus,
+  formatTime,
+  listContainers,
+  type Pod,
+  type PodSpec,
+  type PodStatus,
+} from "../../model/kubernetes/index.ts";
+import { hasEnded, isUnplaced } from "../plan/index.ts";
+import { stampConditions, toConditionStatus } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+
+const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
+  creating: "ContainerCreating",
+  "image-missing": "ErrImageNeverPull",
+  "image-pull-failed": "ImagePullBackOff",
+  "invalid-config": "CreateContainerConfigError",
+  "start-failed": "RunContainerError",
+  backoff: "CrashLoopBackOff",
+};
+
+export function isPodFinished({ status }: Pod): boolean {
+  return status?.phase === "Succeeded" || status?.phase === "Failed";
+}
+
+export function isPodReady({ status }: Pod): boolean {
+  return (
+    status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true
+  );
+}
+
+/** Builds a pod's status from its task, which is `undefined` until the planner has created it. */
+export function buildPodStatus(pass: Pass, pod: Pod, task: TaskRow | undefined): PodStatus {
+  const stamp = (conditions: readonly Condition[]): readonly Condition[] =>
+    stampConditions(conditions, pod.status?.conditions, pass.now);
+  const base = { qosClass: getQosClass(pod.spec) };
+  if (task === undefined || isUnplaced(task)) {
+    const message = task?.reason?.kind === "pending" ? task.reason.message : undefined;
+    if (message === undefined) return { ...base, phase: "Pending" };
+    const unschedulable = {
+      type: "PodScheduled",
+      status: "False",
+      reason: "Unschedulable",
+      message,
+    } as const;
+    return { ...base, phase: "Pending", conditions: stamp([unschedulable]) };
+  }
+  const node = pass.view.nodes.get(task.nodeId);
+  const isReady = isTaskReady(task) && !isOnLostNode(task, node);
+  const { initContainers = [], containers } = pod.spec;
+  const init = initContainers.map((container) =>
+    buildContainerStatus(container, task, "PodInitializing"),
+  );
+  const isInitialized =
+    init.every(({ state, started }, at) =>
+      initContainers[at]?.restartPolicy === "Always"
+        ? started === true
+        : state?.terminated?.exitCode === 0,
+    ) || task.status.startedAt !== undefined;
+  const waitReason = isInitialized ? "ContainerCreating" : "PodInitializing";
+  const hostIP = node?.status.address;
+  const podIP = getPodAddress(task) ?? (task.status.state === "running" ? hostIP : undefined);
+  const readiness = {
+    status: toConditionStatus(isReady),
+    ...(!isReady && {
+      reason: task.status.state === "complete" ? "PodCompleted" : "ContainersNotReady",
+    }),
+  };
+  return {
+    ...base,
+    phase: getPhase(task),
+    ...(task.status.state === "rejected" && { reason: "Rejected", message: task.status.error }),
+    conditions: stamp([
+      { type: "Initialized", status: toConditionStatus(isInitialized) },
+      { type: "Ready", ...readiness },
+      { type: "ContainersReady", ...readiness },
+      { type: "PodScheduled", status: "True" },
+    ]),
+    ...(hostIP && { hostIP, hostIPs: [{ ip: hostIP }] }),
+    ...(podIP && { podIP, podIPs: [{ ip: podIP }] }),
+    startTime: pod.status?.startTime ?? formatTime(pass.now),
+    ...(init.length > 0 && { initContainerStatuses: init }),
+    containerStatuses: containers.map((container) =>
+      buildContainerStatus(container, task, waitReason),
+    ),
+  };
+}
+
+function getPodAddress({ networks }: TaskRow): string | undefined {
+  return networks[0]?.addresses[0]?.split("/")[0];
+}
+
+function getPhase(task: TaskRow): NonNullable<PodStatus["phase"]> {
+  if (task.status.state === "complete") return "Succeeded";
+  if (hasEnded(task)) return "Failed";
+  return task.status.state === "running" ? "Running" : "Pending";
+}
+
+function buildContainerStatus(
+  { name, image }: Container,
+  task: TaskRow,
+  waitReason: string,
+): ContainerStatus {
+  const status = task.status.containers?.find((each) => each.name === name);
+  const previous = status?.state === "exited" ? undefined : status?.lastExit;
+  return {
+    name,
+    image,
+    imageID: "",
+    ...(status?.containerId && { containerID: `docker://${status.containerId}` }),
+    ready: status?.ready === true && !hasEnded(task),
+    started: status?.started === true,
+    restartCount: status?.restarts ?? 0,
+    state: buildContainerState(status, waitReason),
+    lastState: previous === undefined ? {} : buildTerminatedState(previous),
+  };
+}
+
+function buildContainerState(
+  status: TaskContainerStatus | undefined,
+  waitReason: string,
+): ContainerState {
+  if (status?.state === "running")
+    return { running: { startedAt: formatTime(status.startedAt ?? 0) } };
+  if (status?.state === "exited" && status.lastExit !== undefined)
+    return buildTerminatedState(status.lastExit);
+  const reason = status?.reason === undefined ? waitReason : WAIT_REASONS[status.reason];
+  return { waiting: { reason, ...(status?.message && { message: status.message }) } };
+}
+
+function buildTerminatedState({
+  code,
+  startedAt,
+  finishedAt,
+  outOfMemory,
+  message,
+}: ContainerExit): ContainerState {
+  const reason = code === 0 ? "Completed" : "Error";
+  return {
+    terminated: {
+      exitCode: code,
+      reason: outOfMemory === true ? "OOMKilled" : reason,
+      ...(message && { message }),
+      startedAt: formatTime(startedAt),
+      finishedAt: formatTime(finishedAt),
+    },
+  };
+}
+
+function getQosClass(spec: PodSpec): NonNullable<PodStatus["qosClass"]> {
+  const amounts = listContainers(spec).flatMap(({ resources }) =>
+    ["cpu", "memory"].map((name) => {
+      const limit = resources?.limits?.[name];
+      return { limit, request: resources?.requests?.[name] ?? limit };
+    }),
+  );
+  if (amounts.every(({ request }) => request === undefined)) return "BestEffort";
+  return amounts.every(({ limit, request }) => limit !== undefined && limit === request)
+    ? "Guaranteed"
+    : "Burstable";
+}

@@ -1,0 +1,24 @@
+import { getInstanceName, type TaskRow } from "../../model/index.ts";
+import { getOwn, type Pod } from "../../model/kubernetes/index.ts";
+import { deriveUid } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+
+export const TASK_ID_ANNOTATION = "kvorum.io/task-id";
+
+/** Returns the task behind a pod. Users can edit the annotation, so the names must match too. */
+export function findPodTask({ view, namespace }: Pass, { metadata }: Pod): TaskRow | undefined {
+  const task = view.tasks.get(getOwn(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+  const matches = task?.spec.Namespace === namespace && getInstanceName(task) === metadata.name;
+  return matches ? task : undefined;
+}
+
+const derivedCache = new WeakMap<object, boolean>();
+
+/** Reports whether a controller created the pod for a task, as opposed to a user creating it. */
+export function isDerivedPod({ metadata }: Pod): boolean {
+  const isDerived =
+    derivedCache.get(metadata) ??
+    metadata.uid === deriveUid(getOwn(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+  derivedCache.set(metadata, isDerived);
+  return isDerived;
+}

@@ -1,0 +1,187 @@
+import { getInstanceName, getReadySince, isOnLostNode, type TaskRow } from "../../model/index.ts";
+import {
+  type KubeObject,
+  listContainers,
+  type Pod,
+  type PodTemplateSpec,
+} from "../../model/kubernetes/index.ts";
+import { evictTask, hasEnded, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
+import { getNodeNames } from "./nodes.ts";
+import {
+  deriveUid,
+  findController,
+  hashValue,
+  isTerminating,
+  toControllerReference,
+  withAnnotation,
+  withMetadata,
+} from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { recordPodEvents } from "./pod-events.ts";
+import { buildPodStatus, isPodFinished } from "./pod-status.ts";
+import { findPodTask, isDerivedPod, TASK_ID_ANNOTATION } from "./pod-tasks.ts";
+import { getTaskRevision } from "./translate/task.ts";
+import { findService, syncService } from "./workloads.ts";
+
+/** The owner and contents of the Pod object for a task. */
+export interface PodOrigin {
+  readonly controller: KubeObject;
+  readonly template: PodTemplateSpec;
+}
+
+/** Numbers of pods that are neither terminating nor finished. */
+export interface PodCounts {
+  readonly replicas: number;
+  readonly readyReplicas: number;
+  readonly availableReplicas: number;
+}
+
+/** Updates every Pod from its task, runs the pods that users created, and removes deleted ones. */
+export function reconcilePods(pass: Pass): void {
+  for (const pod of pass.list("Pod")) {
+    if (isDerivedPod(pod)) reconcileDerivedPod(pass, pod);
+    else reconcileStandalonePod(pass, pod);
+  }
+}
+
+/** Creates the missing Pod objects for a workload's tasks, and returns the tasks that are live. */
+export function syncPods(
+  pass: Pass,
+  tasks: readonly TaskRow[],
+  getOrigin: (task: TaskRow) => PodOrigin,
+): readonly TaskRow[] {
+  return tasks.filter((task) => {
+    if (!isLive(task) && !isFinishedJobTask(task)) return false;
+    const name = getInstanceName(task) ?? task.id;
+    const pod = pass.get("Pod", name) ?? createPod(pass, task, name, getOrigin(task));
+    // The previous pod with this name may still be terminating.
+    if (findPodTask(pass, pod) !== task || isTerminating(pod)) return false;
+    if (findController(pod) === undefined)
+      pass.put(
+        withMetadata(pod, { ownerReferences: [toControllerReference(getOrigin(task).controller)] }),
+      );
+    return isLive(task);
+  });
+}
+
+export function countPods(pass: Pass, tasks: readonly TaskRow[], minReadySeconds = 0): PodCounts {
+  const availableAt = tasks.flatMap((task) => {
+    const since = isOnLostNode(task, pass.view.nodes.get(task.nodeId))
+      ? undefined
+      : getReadySince(task);
+    if (since === undefined) return [];
+    return minReadySeconds === 0 ? 0 : since + minReadySeconds * 1000;
+  });
+  const pending = availableAt.filter((time) => time > pass.now);
+  for (const time of pending) pass.scheduleAt(time);
+  return {
+    replicas: tasks.length,
+    readyReplicas: availableAt.length,
+    availableReplicas: availableAt.length - pending.length,
+  };
+}
+
+export function filterByRevision(tasks: readonly TaskRow[], revision: string): readonly TaskRow[] {
+  return tasks.filter(({ spec }) => getTaskRevision(spec) === revision);
+}
+
+function isLive(task: TaskRow): boolean {
+  return shouldTaskRun(task) && !hasEnded(task);
+}
+
+/** A job keeps the pods that have run, so that their logs stay readable. */
+function isFinishedJobTask({ jobIteration, status, desiredState, reason }: TaskRow): boolean {
+  const isDeleted =
+    desiredState === "remove" || (desiredState === "shutdown" && reason?.by === "user");
+  return (
+    jobIteration !== undefined &&
+    ["complete", "failed", "rejected"].includes(status.state) &&
+    !isDeleted
+  );
+}
+
+function createPod(
+  pass: Pass,
+  task: TaskRow,
+  name: string,
+  { controller, template }: PodOrigin,
+): Pod {
+  const header = pass.getOrCreate("Pod", name, {
+    uid: deriveUid(task.id),
+    generateName: `${task.spec.Instance?.Prefix}-`,
+    generation: 1,
+    labels: { ...template.metadata?.labels, ...task.spec.Labels },
+    annotations: { ...template.metadata?.annotations, [TASK_ID_ANNOTATION]: task.id },
+    ownerReferences: [toControllerReference(controller)],
+  });
+  return updatePod(pass, { ...header, spec: template.spec }, task);
+}
+
+function updatePod(pass: Pass, pod: Pod, task: TaskRow | undefined): Pod {
+  const nodeName = getNodeNames(pass.view).get(task?.nodeId ?? "");
+  const isPlaced = nodeName === undefined || nodeName === pod.spec.nodeName;
+  const spec = isPlaced ? pod.spec : { ...pod.spec, nodeName };
+  const updated = { ...pod, spec, status: buildPodStatus(pass, pod, task) };
+  recordPodEvents(pass, pod, updated);
+  pass.put(updated);
+  return updated;
+}
+
+function reconcileDerivedPod(pass: Pass, stored: Pod): void {
+  const task = findPodTask(pass, stored);
+  const pod = task === undefined ? stored : updatePod(pass, stored, task);
+  if (!isTerminating(pod)) {
+    if (task === undefined || !(isLive(task) || isFinishedJobTask(task))) pass.delete(pod);
+    return;
+  }
+  if (task !== undefined) stopTask(pass, pod, task);
+  removeIfStopped(pass, pod, task);
+}
+
+function stopTask(pass: Pass, pod: Pod, task: TaskRow): void {
+  const seen = task.modifyIndex;
+  // Forcing the deletion asserts that the unreachable node no longer runs the pod.
+  if (isForced(pod) && isOnLostNode(task, pass.view.nodes.get(task.nodeId)))
+    pass.write({ table: "tasks", seen, delete: task.id });
+  else if (isLive(task) || isFinishedJobTask(task))
+    pass.write({ table: "tasks", seen, put: omitStoreMetadata(evictTask(task, pass.now)) });
+}
+
+/** Removes a terminating pod once the store shows that its task has been told to stop and did. */
+function removeIfStopped(pass: Pass, pod: Pod, task: TaskRow | undefined): void {
+  if (task !== undefined && (isLive(task) || isFinishedJobTask(task))) return;
+  const isStopped = task === undefined || hasEnded(task) || task.nodeId === "" || isForced(pod);
+  if (isStopped && pod.metadata.finalizers === undefined) pass.remove(pod);
+}
+
+function isForced({ metadata, spec }: Pod): boolean {
+  return metadata.deletionGracePeriodSeconds === 0 && spec.terminationGracePeriodSeconds > 0;
+}
+
+/** Runs a pod without a controller as a service with one task that is never replaced. */
+function reconcileStandalonePod(pass: Pass, pod: Pod): void {
+  if (isTerminating(pod)) {
+    if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, findPodTask(pass, pod));
+    return;
+  }
+  if (isPodFinished(pod)) return;
+  // The images are the only part of a pod that can change and that requires new containers.
+  const revision = hashValue(listContainers(pod.spec).map(({ image }) => image));
+  const tasks = syncService(pass, {
+    object: pod,
+    pod: { template: pod, revision, instance: { Prefix: pod.metadata.name, Suffix: "none" } },
+    service: {
+      Mode: { Replicated: { Replicas: 1 } },
+      UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Recreate: true },
+    },
+    adjust: (task) => ({ ...task, RestartPolicy: { Condition: "none" } }),
+  });
+  const [task] = filterByRevision(tasks, revision).toSorted(
+    (a, b) => b.createIndex - a.createIndex,
+  );
+  updatePod(
+    pass,
+    task === undefined ? pod : withAnnotation(pod, TASK_ID_ANNOTATION, task.id),
+    task,
+  );
+}

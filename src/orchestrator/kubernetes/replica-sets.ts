@@ -1,0 +1,43 @@
+import type { TaskRow } from "../../model/index.ts";
+import type {
+  ReplicaSet,
+  ReplicaStatus,
+  ReplicationController,
+} from "../../model/kubernetes/index.ts";
+import { omitZeros } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { countPods, syncPods } from "./pods.ts";
+import { buildUpdateConfig } from "./translate/update.ts";
+import { getTemplateRevision, syncService } from "./workloads.ts";
+
+/** Runs a ReplicaSet or ReplicationController. A new template applies only to new pods. */
+export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationController): void {
+  const { template, replicas } = set.spec;
+  const tasks = syncService(pass, {
+    object: set,
+    pod: {
+      template,
+      revision: getTemplateRevision(template),
+      instance: { Prefix: set.metadata.name, Suffix: "id" },
+    },
+    service: {
+      Mode: { Replicated: { Replicas: replicas } },
+      UpdateConfig: buildUpdateConfig(set.spec, { Manual: true }),
+    },
+  });
+  const live = syncPods(pass, tasks, () => ({ controller: set, template }));
+  pass.put({ ...set, status: buildReplicaStatus(pass, set, live) });
+}
+
+export function buildReplicaStatus(
+  pass: Pass,
+  { metadata, spec }: ReplicaSet | ReplicationController,
+  live: readonly TaskRow[],
+): ReplicaStatus {
+  const counts = countPods(pass, live, spec.minReadySeconds);
+  return {
+    observedGeneration: metadata.generation ?? 0,
+    ...omitZeros({ ...counts, fullyLabeledReplicas: counts.replicas }),
+    replicas: counts.replicas,
+  };
+}

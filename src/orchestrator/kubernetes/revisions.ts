@@ -1,0 +1,42 @@
+import type { TaskRow } from "../../model/index.ts";
+import { type DaemonSet, getOwn, type StatefulSet } from "../../model/kubernetes/index.ts";
+import { findController, toControllerReference } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { filterByRevision } from "./pods.ts";
+import { getTemplateRevision } from "./workloads.ts";
+
+export const REVISION_LABEL = "controller-revision-hash";
+const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
+
+/** Records a set's template as its newest ControllerRevision, which `kubectl rollout` reads. */
+export function recordRevision(
+  pass: Pass,
+  set: StatefulSet | DaemonSet,
+  live: readonly TaskRow[],
+): void {
+  const { metadata, spec } = set;
+  const hash = getTemplateRevision(spec.template);
+  const name = `${metadata.name}-${hash}`;
+  const older = pass
+    .list("ControllerRevision")
+    .filter((each) => findController(each)?.uid === metadata.uid && each.metadata.name !== name)
+    .sort((a, b) => b.revision - a.revision);
+  const cause = getOwn(metadata.annotations, CHANGE_CAUSE_ANNOTATION);
+  pass.put({
+    ...pass.getOrCreate("ControllerRevision", name, {
+      labels: { ...spec.template.metadata?.labels, [REVISION_LABEL]: hash },
+      ...(cause !== undefined && { annotations: { [CHANGE_CAUSE_ANNOTATION]: cause } }),
+      ownerReferences: [toControllerReference(set)],
+    }),
+    revision: Math.max(
+      pass.get("ControllerRevision", name)?.revision ?? 0,
+      (older[0]?.revision ?? 0) + 1,
+    ),
+    // kubectl applies this as a strategic merge patch to roll back.
+    data: { spec: { template: { ...spec.template, $patch: "replace" } } },
+  });
+  for (const revision of older.slice(spec.revisionHistoryLimit)) {
+    const users = filterByRevision(live, getOwn(revision.metadata.labels, REVISION_LABEL) ?? "");
+    if (users.length === 0) pass.delete(revision);
+  }
+}

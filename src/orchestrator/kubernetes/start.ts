@@ -1,0 +1,23 @@
+import type { Scope } from "../../lib/util/scope.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import { Waker } from "../waker.ts";
+
+/** Runs the Kubernetes controllers for one term. Their code is loaded once the API is enabled. */
+export function startKubernetesControllers(context: OrchestratorContext, term: Scope): void {
+  term.spawn("kubernetes", async (signal) => {
+    const wake = new Waker(context.platform.clock);
+    signal.addEventListener("abort", wake.call);
+    while (!signal.aborted && !isEnabled(context)) {
+      using _store = context.onceChanged(wake.call, ["clusters", "resources"]);
+      await wake.sleep(Number.POSITIVE_INFINITY);
+    }
+    if (signal.aborted) return;
+    const { KubernetesController } = await import("./controller.ts");
+    await new KubernetesController(context).run(signal);
+  });
+}
+
+function isEnabled(context: OrchestratorContext): boolean {
+  const { cluster, resources } = context.view();
+  return cluster?.kubernetes !== undefined || resources.size > 0;
+}

@@ -1,0 +1,132 @@
+import type {
+  ContainerAction,
+  ContainerPort,
+  ContainerSpec,
+  EnvSource,
+  Probe as TaskProbe,
+} from "../../../model/index.ts";
+import type {
+  Container,
+  EnvVar,
+  Handler,
+  Probe,
+  Protocol,
+} from "../../../model/kubernetes/index.ts";
+import { MAX_GRACE_SECONDS } from "../limits.ts";
+import { type PodContext, resolveField, resolveResource } from "./downward-api.ts";
+import { translateSecurity } from "./security.ts";
+import { secondsToNanos, toResources } from "./units.ts";
+import { toDataReference, translateMount } from "./volumes.ts";
+
+const PULL_POLICIES = { Always: "always", IfNotPresent: "missing", Never: "never" } as const;
+const PROTOCOLS = { TCP: "tcp", UDP: "udp", SCTP: "sctp" } as const;
+
+export function toProtocol(protocol: Protocol): ContainerPort["Protocol"] {
+  return PROTOCOLS[protocol];
+}
+
+export function translateContainer(pod: PodContext, container: Container): ContainerSpec {
+  const {
+    command,
+    args,
+    workingDir,
+    ports,
+    volumeMounts,
+    lifecycle,
+    startupProbe,
+    readinessProbe,
+    livenessProbe,
+  } = container;
+  return {
+    Name: container.name,
+    Image: container.image,
+    PullPolicy: PULL_POLICIES[container.imagePullPolicy],
+    Expansion: "variables",
+    EnvSources: translateEnvironment(pod, container),
+    Limits: toResources(container.resources?.limits),
+    StopGracePeriod: secondsToNanos(
+      Math.min(pod.spec.terminationGracePeriodSeconds, MAX_GRACE_SECONDS),
+    ),
+    // Kubernetes ignores the health check of an image.
+    Healthcheck: { Test: ["NONE"] },
+    ...(command && { Command: command }),
+    ...(args && { Args: args }),
+    ...(workingDir && { Dir: workingDir }),
+    ...(container.tty === true && { TTY: true }),
+    ...(container.stdin === true && { OpenStdin: true, StdinOnce: container.stdinOnce === true }),
+    ...(volumeMounts && { Mounts: volumeMounts.map((mount) => translateMount(pod, mount)) }),
+    ...(ports && {
+      Ports: ports.map(({ name, containerPort, protocol }) => ({
+        ...(name && { Name: name }),
+        Port: containerPort,
+        Protocol: toProtocol(protocol),
+      })),
+    }),
+    Probes: {
+      ...(startupProbe && { Startup: translateProbe(startupProbe) }),
+      ...(readinessProbe && { Readiness: translateProbe(readinessProbe) }),
+      ...(livenessProbe && { Liveness: translateProbe(livenessProbe) }),
+    },
+    Hooks: {
+      ...(lifecycle?.postStart && { PostStart: [translateHandler(lifecycle.postStart)] }),
+      ...(lifecycle?.preStop && { PreStop: [translateHandler(lifecycle.preStop)] }),
+    },
+    ...translateSecurity(pod.spec, container),
+  };
+}
+
+function translateEnvironment(
+  pod: PodContext,
+  { name, env = [], envFrom = [] }: Container,
+): readonly EnvSource[] {
+  const imported = envFrom.flatMap(({ prefix = "", configMapRef, secretRef }) => [
+    ...(configMapRef ? [{ Name: prefix, Data: toDataReference(pod, "config", configMapRef) }] : []),
+    ...(secretRef ? [{ Name: prefix, Data: toDataReference(pod, "secret", secretRef) }] : []),
+  ]);
+  return [
+    ...imported,
+    ...env.map((variable) => ({ Name: variable.name, ...translateValue(pod, variable, name) })),
+  ];
+}
+
+function translateValue(
+  pod: PodContext,
+  { value = "", valueFrom = {} }: EnvVar,
+  containerName: string,
+): Omit<EnvSource, "Name"> {
+  const { fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef } = valueFrom;
+  if (fieldRef) return resolveField(pod, fieldRef);
+  if (resourceFieldRef) return { Value: resolveResource(pod, resourceFieldRef, containerName) };
+  if (configMapKeyRef)
+    return { Data: toDataReference(pod, "config", configMapKeyRef), Key: configMapKeyRef.key };
+  if (secretKeyRef)
+    return { Data: toDataReference(pod, "secret", secretKeyRef), Key: secretKeyRef.key };
+  return { Value: value };
+}
+
+function translateProbe(probe: Probe): TaskProbe {
+  return {
+    ...translateHandler(probe),
+    InitialDelay: secondsToNanos(probe.initialDelaySeconds ?? 0),
+    Interval: secondsToNanos(probe.periodSeconds),
+    Timeout: secondsToNanos(probe.timeoutSeconds),
+    SuccessThreshold: probe.successThreshold,
+    FailureThreshold: probe.failureThreshold,
+  };
+}
+
+function translateHandler({ exec, httpGet, tcpSocket, grpc, sleep }: Handler): ContainerAction {
+  if (exec) return { Exec: { Command: exec.command ?? [] } };
+  if (tcpSocket) return { Tcp: { Port: tcpSocket.port } };
+  if (grpc) return { Grpc: { Port: grpc.port, ...(grpc.service && { Service: grpc.service }) } };
+  if (httpGet === undefined) return { Sleep: secondsToNanos(sleep?.seconds ?? 0) };
+  const { port, path, scheme, httpHeaders = [] } = httpGet;
+  return {
+    Http: {
+      Port: port,
+      Path: path.startsWith("/") ? path : `/${path}`,
+      Tls: scheme === "HTTPS",
+      Headers: httpHeaders.map(({ name, value }) => ({ Name: name, Value: value })),
+    },
+  };
+}

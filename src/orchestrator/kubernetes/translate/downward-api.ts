@@ -1,0 +1,64 @@
+import type { EnvSource, TaskField } from "../../../model/index.ts";
+import {
+  type FieldSelector,
+  getOwn,
+  listContainers,
+  type PodTemplateSpec,
+  parseQuantity,
+  type ResourceFieldSelector,
+  type StringMap,
+} from "../../../model/kubernetes/index.ts";
+
+/** A pod template and the namespace in which it runs. */
+export interface PodContext extends PodTemplateSpec {
+  readonly namespace: string;
+}
+
+const TASK_FIELDS: Readonly<Record<string, TaskField>> = {
+  "metadata.name": "name",
+  "metadata.uid": "id",
+  "metadata.labels['apps.kubernetes.io/pod-index']": "ordinal",
+  "metadata.labels['statefulset.kubernetes.io/pod-name']": "name",
+  "metadata.annotations['batch.kubernetes.io/job-completion-index']": "ordinal",
+  "spec.nodeName": "node-name",
+  "status.hostIP": "node-address",
+  "status.hostIPs": "node-address",
+  "status.podIP": "address",
+  "status.podIPs": "address",
+};
+
+/** Resolves a `fieldRef` to a value, or to a task field if only the node knows it. */
+export function resolveField(
+  pod: PodContext,
+  { fieldPath }: FieldSelector,
+): Pick<EnvSource, "Value" | "Field"> {
+  const field = getOwn(TASK_FIELDS, fieldPath);
+  if (field !== undefined) return { Field: field };
+  if (fieldPath === "metadata.namespace") return { Value: pod.namespace };
+  if (fieldPath === "spec.serviceAccountName")
+    return { Value: pod.spec.serviceAccountName ?? "default" };
+  const [, mapName, key] = /^metadata\.(labels|annotations)(?:\['(.*)'\])?$/.exec(fieldPath) ?? [];
+  const map = (mapName === "labels" ? pod.metadata?.labels : pod.metadata?.annotations) ?? {};
+  return { Value: key === undefined ? formatMap(map) : (getOwn(map, key) ?? "") };
+}
+
+/** Resolves a `resourceFieldRef`, rounding up. An amount that is not set is 0. */
+export function resolveResource(
+  pod: PodContext,
+  selector: ResourceFieldSelector,
+  defaultContainer = "",
+): string {
+  const { containerName = defaultContainer, resource, divisor = "1" } = selector;
+  const { resources } = listContainers(pod.spec).find(({ name }) => name === containerName) ?? {};
+  const [kind, name = ""] = resource.split(".");
+  const amounts = { ...resources?.limits, ...(kind === "requests" && resources?.requests) };
+  const toMillis = (quantity: string): number => Math.round((parseQuantity(quantity) ?? 0) * 1000);
+  return String(Math.ceil(toMillis(getOwn(amounts, name) ?? "0") / (toMillis(divisor) || 1000)));
+}
+
+function formatMap(map: StringMap): string {
+  return Object.entries(map)
+    .map(([key, value]) => `${key}=${JSON.stringify(value)}`)
+    .sort()
+    .join("\n");
+}

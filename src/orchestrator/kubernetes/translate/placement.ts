@@ -1,0 +1,85 @@
+import type { LabelSelector, Placement, TaskAffinity } from "../../../model/index.ts";
+import {
+  listRequirements,
+  type NodeSelector,
+  type PodAffinity,
+  type PodAffinityTerm,
+  type PodSpec,
+  type SelectorRequirement,
+} from "../../../model/kubernetes/index.ts";
+
+const HOSTNAME_LABEL = "kubernetes.io/hostname";
+const OPERATORS = {
+  In: "in",
+  NotIn: "not-in",
+  Exists: "exists",
+  DoesNotExist: "absent",
+  Gt: "greater",
+  Lt: "less",
+} as const;
+
+export function translatePlacement({
+  nodeName,
+  nodeSelector,
+  affinity,
+  topologySpreadConstraints = [],
+}: PodSpec): Placement {
+  const matchLabels = { ...nodeSelector, ...(nodeName && { [HOSTNAME_LABEL]: nodeName }) };
+  const common = translateRequirements(listRequirements({ matchLabels }));
+  const required = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const alternatives = required === undefined ? [[]] : translateNodeSelector(required);
+  const selectors = alternatives.map((selector) => [...common, ...selector]);
+  const affinities = [
+    ...translateAffinity(affinity?.podAffinity, "attract"),
+    ...translateAffinity(affinity?.podAntiAffinity, "repel"),
+    ...topologySpreadConstraints.flatMap((constraint) => translateTerm(constraint, "repel", false)),
+  ];
+  return {
+    ...(selectors.some((selector) => selector.length > 0) && { NodeSelectors: selectors }),
+    ...(affinities.length > 0 && { Affinities: affinities }),
+    // A pod that names its node bypasses the scheduler in Kubernetes, and with it a cordon.
+    ...(nodeName && { AllowPaused: true }),
+  };
+}
+
+export function translateNodeSelector({
+  nodeSelectorTerms,
+}: NodeSelector): readonly LabelSelector[] {
+  // The only field that a term can match is the node's name.
+  return nodeSelectorTerms.map(({ matchExpressions = [], matchFields = [] }) =>
+    translateRequirements([
+      ...matchExpressions,
+      ...matchFields.map((field) => ({ ...field, key: HOSTNAME_LABEL })),
+    ]),
+  );
+}
+
+function translateRequirements(requirements: readonly SelectorRequirement[]): LabelSelector {
+  return requirements.map(({ key, operator, values }) => ({
+    Key: key,
+    Operator: OPERATORS[operator],
+    ...(values && { Values: values }),
+  }));
+}
+
+function translateAffinity(
+  affinity: PodAffinity | undefined,
+  effect: TaskAffinity["Effect"],
+): readonly TaskAffinity[] {
+  const required = affinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const preferred = affinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
+  return [
+    ...required.flatMap((term) => translateTerm(term, effect, true)),
+    ...preferred.flatMap(({ podAffinityTerm }) => translateTerm(podAffinityTerm, effect, false)),
+  ];
+}
+
+function translateTerm(
+  { labelSelector, topologyKey }: PodAffinityTerm,
+  effect: TaskAffinity["Effect"],
+  isRequired: boolean,
+): readonly TaskAffinity[] {
+  if (labelSelector === undefined) return [];
+  const selector = translateRequirements(listRequirements(labelSelector));
+  return [{ Selector: selector, TopologyKey: topologyKey, Effect: effect, Required: isRequired }];
+}

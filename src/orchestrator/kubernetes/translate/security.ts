@@ -1,0 +1,48 @@
+import type { ContainerSpec, Privileges } from "../../../model/index.ts";
+import type { Container, PodSpec, SecurityContext } from "../../../model/kubernetes/index.ts";
+
+/** Translates a container's security context, with the pod's settings as defaults. */
+export function translateSecurity(
+  { securityContext: pod = {} }: PodSpec,
+  container: Container,
+): ContainerSpec {
+  const context: SecurityContext = { ...pod, ...container.securityContext };
+  const { runAsUser, runAsGroup, capabilities } = context;
+  const groups = [...(pod.supplementalGroups ?? [])];
+  // Docker cannot set a primary group while keeping the image's user.
+  if (runAsUser === undefined && runAsGroup !== undefined) groups.push(runAsGroup);
+  const privileges = translatePrivileges(context);
+  return {
+    ...(runAsUser !== undefined && {
+      User: runAsGroup === undefined ? `${runAsUser}` : `${runAsUser}:${runAsGroup}`,
+    }),
+    ...(groups.length > 0 && { Groups: groups.map(String) }),
+    ...(context.runAsNonRoot === true && { RunAsNonRoot: true }),
+    ...(context.privileged === true && { Privileged: true }),
+    ...(context.readOnlyRootFilesystem === true && { ReadOnly: true }),
+    ...(capabilities?.add && { CapabilityAdd: capabilities.add.map(normalizeCapability) }),
+    ...(capabilities?.drop && { CapabilityDrop: capabilities.drop.map(normalizeCapability) }),
+    ...(Object.keys(privileges).length > 0 && { Privileges: privileges }),
+    ...(pod.sysctls && {
+      Sysctls: Object.fromEntries(pod.sysctls.map(({ name, value }) => [name, value])),
+    }),
+  };
+}
+
+/** `RuntimeDefault` needs no translation, because the engine applies its default profiles. */
+function translatePrivileges({
+  allowPrivilegeEscalation,
+  seccompProfile,
+  appArmorProfile,
+}: SecurityContext): Privileges {
+  return {
+    ...(allowPrivilegeEscalation === false && { NoNewPrivileges: true }),
+    ...(seccompProfile?.type === "Unconfined" && { Seccomp: { Mode: "unconfined" } }),
+    ...(appArmorProfile?.type === "Unconfined" && { AppArmor: { Mode: "disabled" } }),
+  };
+}
+
+function normalizeCapability(name: string): string {
+  const upper = name.toUpperCase();
+  return upper === "ALL" || upper.startsWith("CAP_") ? upper : `CAP_${upper}`;
+}

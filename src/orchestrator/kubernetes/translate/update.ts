@@ -1,0 +1,30 @@
+import type { UpdateConfig } from "../../../model/index.ts";
+import { type RollingUpdate, resolvePercentage } from "../../../model/kubernetes/index.ts";
+import { secondsToNanos } from "./units.ts";
+
+type Budget = NonNullable<UpdateConfig["Budget"]>;
+
+/** Resolves percentages against the replica count. At least one pod can always be replaced. */
+export function resolveBudget(
+  update: RollingUpdate | undefined,
+  replicas: number,
+  roundUnavailable: "up" | "down",
+): Budget {
+  const surge = resolvePercentage(update?.maxSurge ?? 0, replicas, "up");
+  const unavailable = resolvePercentage(update?.maxUnavailable ?? 0, replicas, roundUnavailable);
+  return { MaxSurge: surge, MaxUnavailable: surge === 0 ? Math.max(1, unavailable) : unavailable };
+}
+
+export function buildUpdateConfig(
+  { minReadySeconds = 0 }: { readonly minReadySeconds?: number },
+  strategy: Pick<UpdateConfig, "Budget" | "Recreate" | "Manual" | "Partition">,
+): UpdateConfig {
+  return {
+    Parallelism: 1,
+    MaxFailureRatio: 0,
+    FailureAction: "continue",
+    Order: "stop-first",
+    MinReady: secondsToNanos(minReadySeconds),
+    ...strategy,
+  };
+}

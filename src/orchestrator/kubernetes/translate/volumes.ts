@@ -1,0 +1,112 @@
+import type { DataReference, FileSource, Mount, TaskVolume } from "../../../model/index.ts";
+import {
+  type DownwardApiProjection,
+  type KeyProjection,
+  type OptionalReference,
+  parseQuantity,
+  type Volume,
+  type VolumeMount,
+} from "../../../model/kubernetes/index.ts";
+import { qualifyName } from "../objects.ts";
+import { type PodContext, resolveField, resolveResource } from "./downward-api.ts";
+
+const PROPAGATIONS: Readonly<Record<string, string>> = {
+  HostToContainer: "rslave",
+  Bidirectional: "rshared",
+};
+
+export function toDataReference(
+  pod: PodContext,
+  kind: DataReference["Kind"],
+  { name, optional }: OptionalReference,
+): DataReference {
+  return {
+    Kind: kind,
+    Name: qualifyName(pod.namespace, name),
+    ...(optional === true && { Optional: true }),
+  };
+}
+
+/** Translates a pod's volumes, except host paths, which become bind mounts. */
+export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
+  return (pod.spec.volumes ?? []).flatMap((volume): readonly TaskVolume[] => {
+    const { name, emptyDir, hostPath, persistentVolumeClaim: claim } = volume;
+    if (hostPath !== undefined) return [];
+    if (claim !== undefined)
+      return [{ Name: name, Persistent: { Name: qualifyName(pod.namespace, claim.claimName) } }];
+    if (emptyDir === undefined) return [{ Name: name, Files: listFiles(pod, volume) }];
+    const size = parseQuantity(emptyDir.sizeLimit ?? "");
+    const inMemory = { InMemory: true, ...(size !== undefined && { SizeBytes: Math.ceil(size) }) };
+    return [{ Name: name, Scratch: emptyDir.medium === "Memory" ? inMemory : {} }];
+  });
+}
+
+export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
+  const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
+  const isReadOnly = mount.readOnly === true || volume?.persistentVolumeClaim?.readOnly === true;
+  const subpath = mount.subPath ?? mount.subPathExpr;
+  const target = { Target: mount.mountPath, ...(isReadOnly && { ReadOnly: true }) };
+  if (volume?.hostPath === undefined)
+    return {
+      Type: "task",
+      Source: mount.name,
+      ...target,
+      ...(subpath && { VolumeOptions: { Subpath: subpath } }),
+    };
+  const { path, type = "" } = volume.hostPath;
+  const propagation = PROPAGATIONS[mount.mountPropagation ?? ""];
+  return {
+    Type: "bind",
+    Source: subpath ? `${path}/${subpath}` : path,
+    ...target,
+    BindOptions: {
+      CreateMountpoint: type === "" || type === "DirectoryOrCreate",
+      ...(propagation && { Propagation: propagation }),
+    },
+  };
+}
+
+function listFiles(
+  pod: PodContext,
+  { configMap, secret, downwardAPI, projected }: Volume,
+): readonly FileSource[] {
+  const mode = (configMap ?? secret ?? downwardAPI ?? projected)?.defaultMode ?? 0o644;
+  const sources = projected?.sources ?? [
+    { configMap, downwardAPI, secret: secret && { ...secret, name: secret.secretName } },
+  ];
+  return sources.flatMap((source) => [
+    ...listDataFiles(pod, "config", source.configMap, mode),
+    ...listDataFiles(pod, "secret", source.secret, mode),
+    ...listFieldFiles(pod, source.downwardAPI, mode),
+  ]);
+}
+
+function listDataFiles(
+  pod: PodContext,
+  kind: DataReference["Kind"],
+  source: KeyProjection | undefined,
+  defaultMode: number,
+): readonly FileSource[] {
+  if (source === undefined) return [];
+  const data = toDataReference(pod, kind, source);
+  if (source.items === undefined) return [{ Path: "", Mode: defaultMode, Data: data }];
+  return source.items.map(({ key, path, mode = defaultMode }) => ({
+    Path: path,
+    Mode: mode,
+    Data: data,
+    Key: key,
+  }));
+}
+
+function listFieldFiles(
+  pod: PodContext,
+  source: DownwardApiProjection | undefined,
+  defaultMode: number,
+): readonly FileSource[] {
+  return (source?.items ?? []).map(({ path, mode = defaultMode, fieldRef, resourceFieldRef }) => ({
+    Path: path,
+    Mode: mode,
+    ...(fieldRef && resolveField(pod, fieldRef)),
+    ...(resourceFieldRef && { Value: resolveResource(pod, resourceFieldRef) }),
+  }));
+}

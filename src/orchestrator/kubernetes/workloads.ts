@@ -1,0 +1,155 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import {
+  getUnsupportedProcessOptions,
+  newSwarmId,
+  type ServiceRow,
+  type ServiceSpec,
+  type TaskRow,
+  type TaskSpec,
+} from "../../model/index.ts";
+import { isKind, type KubeObject, type PodTemplateSpec } from "../../model/kubernetes/index.ts";
+import { checkServiceSizeLimits } from "../control/services/cluster-checks.ts";
+import { applyServiceSpecUpdate, omitStoreMetadata } from "../plan/index.ts";
+import { recordWarning } from "./events.ts";
+import { MAX_LABEL_LENGTH } from "./limits.ts";
+import { findController, hashValue, isTerminating, toOwner } from "./objects.ts";
+import type { Pass } from "./pass.ts";
+import { findPodTask } from "./pod-tasks.ts";
+import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
+
+/** How a Kubernetes object runs as a service. */
+export interface Workload {
+  readonly object: KubeObject;
+  readonly pod: PodSource;
+  readonly service: Pick<ServiceSpec, "Mode" | "UpdateConfig" | "Identity" | "Suspended">;
+  /** Overrides for the translated task spec. */
+  readonly adjust?: (task: TaskSpec) => TaskSpec;
+}
+
+const revisionCache = new WeakMap<PodTemplateSpec, string>();
+
+/** Returns the digest that identifies a pod template. */
+export function getTemplateRevision(template: PodTemplateSpec): string {
+  const revision = revisionCache.get(template) ?? hashValue(template);
+  revisionCache.set(template, revision);
+  return revision;
+}
+
+export function findService(pass: Pass, { metadata }: KubeObject): ServiceRow | undefined {
+  return pass.listOwned("services").find(({ spec }) => spec.Owner?.Uid === metadata.uid);
+}
+
+/** Creates or updates the service of a workload, and returns its tasks. */
+export function syncService(pass: Pass, workload: Workload): readonly TaskRow[] {
+  const row = findService(pass, workload.object) ?? findOrphanedService(pass, workload.object);
+  const tasks = row === undefined ? [] : pass.view.tasksOfService(row.id);
+  const spec = buildServiceSpec(pass, workload, row);
+  if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
+  const problem = findProblem(pass, spec);
+  if (problem !== undefined) recordWarning(pass, workload.object, "FailedCreate", problem);
+  else if (row === undefined) createService(pass, spec);
+  else {
+    const updated = applyServiceSpecUpdate(row, spec, { at: pass.now, listTasks: () => tasks });
+    pass.write({ table: "services", seen: row.modifyIndex, put: omitStoreMetadata(updated) });
+  }
+  return tasks;
+}
+
+/** Removes the services whose owner is gone, unless they still run orphaned pods. */
+export function removeUnusedServices(pass: Pass): void {
+  for (const service of pass.listOwned("services")) {
+    if (hasOwner(pass, service) || hasOrphanedPods(pass, service)) continue;
+    pass.write({ table: "services", seen: service.modifyIndex, delete: service.id });
+  }
+}
+
+function hasOwner(pass: Pass, { spec }: ServiceRow): boolean {
+  const { Kind: kind = "", Name: name = "", Uid: uid } = spec.Owner ?? {};
+  const owner = isKind(kind) ? pass.get(kind, name) : undefined;
+  if (owner === undefined || owner.metadata.uid !== uid) return false;
+  return !isTerminating(owner) || owner.metadata.finalizers?.includes("orphan") === true;
+}
+
+function hasOrphanedPods(pass: Pass, { id }: ServiceRow): boolean {
+  return pass
+    .list("Pod")
+    .some(
+      (pod) =>
+        findController(pod) === undefined &&
+        !isTerminating(pod) &&
+        findPodTask(pass, pod)?.serviceId === id,
+    );
+}
+
+/** Finds the service of a StatefulSet or similar that was deleted without its pods and recreated. */
+function findOrphanedService(pass: Pass, { kind, metadata }: KubeObject): ServiceRow | undefined {
+  if (kind === "Job" || kind === "Pod") return undefined;
+  return pass
+    .listOwned("services")
+    .find(
+      (row) =>
+        row.spec.Owner?.Kind === kind &&
+        row.spec.Owner.Name === metadata.name &&
+        hasOrphanedPods(pass, row),
+    );
+}
+
+function buildServiceSpec(
+  pass: Pass,
+  workload: Workload,
+  row: ServiceRow | undefined,
+): ServiceSpec | undefined {
+  const { object, pod, service, adjust = (task) => task } = workload;
+  const header = {
+    Name: row?.spec.Name ?? chooseServiceName(pass, object),
+    Labels: {},
+    Namespace: pass.namespace,
+    Owner: toOwner(object),
+    ...service,
+  };
+  // The translation depends on other objects and on the release. Repeating it for an unchanged
+  // template could replace running pods.
+  if (row !== undefined && getTaskRevision(row.spec.TaskTemplate) === pod.revision) {
+    const { TaskTemplate, EndpointSpec } = row.spec;
+    return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
+  }
+  const translated = translatePod(pass, pod);
+  return translated && { ...header, ...translated, TaskTemplate: adjust(translated.TaskTemplate) };
+}
+
+/** Returns `NAME` in the default namespace and `NAME-NAMESPACE` elsewhere, made unique if needed. */
+function chooseServiceName({ namespace, view }: Pass, { metadata }: KubeObject): string {
+  const base =
+    metadata.name.replaceAll(".", "-") + (namespace === "default" ? "" : `-${namespace}`);
+  if (base.length <= MAX_LABEL_LENGTH && view.idOf("services", base) === undefined) return base;
+  const suffix = `-${hashValue(metadata.uid)}`;
+  return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;
+}
+
+function findProblem(pass: Pass, spec: ServiceSpec): string | undefined {
+  const unsupported = getUnsupportedProcessOptions(spec.TaskTemplate);
+  if (unsupported.length > 0)
+    return `The image "process" does not support ${unsupported.join(", ")}`;
+  try {
+    checkServiceSizeLimits(pass.view, spec);
+    return undefined;
+  } catch (error) {
+    return getErrorMessage(error);
+  }
+}
+
+function createService(pass: Pass, spec: ServiceSpec): void {
+  const put = {
+    id: newSwarmId(pass.random),
+    spec,
+    specIndex: 0,
+    previousSpec: undefined,
+    previousSpecIndex: undefined,
+    endpoint: { spec: {}, ports: [], virtualIps: [] },
+    updateStatus: undefined,
+    job: spec.Mode.ReplicatedJob && { iteration: 0, startedAt: pass.now },
+    versions: [],
+  };
+  pass.write({ table: "services", seen: 0, put });
+}

@@ -1,0 +1,96 @@
+import { BadRequestError } from "../../lib/util/errors.ts";
+import { MAX_ERRORS } from "./limits.ts";
+
+/** Source location of a value. */
+export interface Location {
+  readonly file: string;
+  /** One-based line number, or 0 if the problem concerns the whole file. */
+  readonly line: number;
+  /** Key path of the value, such as `services.web.ports`. */
+  readonly path: string;
+}
+
+export interface Diagnostic extends Location {
+  readonly severity: "error" | "warning";
+  readonly message: string;
+}
+
+/** An invalid project. `diagnostics` lists the errors, and the warnings found along with them. */
+export class ComposeError extends BadRequestError {
+  override readonly name = "ComposeError";
+  readonly diagnostics: readonly Diagnostic[];
+
+  constructor(diagnostics: readonly Diagnostic[]) {
+    super(diagnostics.map(formatDiagnostic).join("\n"));
+    this.diagnostics = diagnostics;
+  }
+}
+
+export function createComposeError(at: Location, message: string): ComposeError {
+  return new ComposeError([{ ...at, severity: "error", message }]);
+}
+
+/** Formats a diagnostic as `FILE:LINE: PATH: MESSAGE`. */
+export function formatDiagnostic({ severity, file, line, path, message }: Diagnostic): string {
+  const source = line === 0 ? file : `${file}:${line}`;
+  const parts = [severity === "warning" ? "Warning" : "", source, path, message];
+  return parts.filter((part) => part !== "").join(": ");
+}
+
+/** Collects errors and warnings, so that one run reports every problem of a project. */
+export class Diagnostics {
+  readonly #entries = new Map<string, Diagnostic>();
+  #errorCount = 0;
+
+  get hasErrors(): boolean {
+    return this.#errorCount > 0;
+  }
+
+  warn(at: Location, message: string): void {
+    this.add({ ...at, severity: "warning", message });
+  }
+
+  error(at: Location, message: string): void {
+    this.add({ ...at, severity: "error", message });
+  }
+
+  /**
+   * Records a diagnostic once, even if several services share its line through an anchor. Throws
+   * `ComposeError` when the error limit is reached.
+   */
+  add(diagnostic: Diagnostic): void {
+    const key = `${diagnostic.file}:${diagnostic.line}:${diagnostic.message}`;
+    if (!this.#entries.has(key)) {
+      this.#entries.set(key, diagnostic);
+      if (diagnostic.severity === "error") this.#errorCount += 1;
+    }
+    if (this.#errorCount >= MAX_ERRORS) this.throwIfErrors();
+  }
+
+  /** Returns the result of `run`. If it throws `ComposeError`, records that and returns nothing. */
+  attempt<T>(run: () => T): T | undefined {
+    try {
+      return run();
+    } catch (error) {
+      return this.record(error);
+    }
+  }
+
+  /** Records a `ComposeError`, and rethrows any other error. */
+  record(error: unknown): undefined {
+    if (!(error instanceof ComposeError)) throw error;
+    for (const diagnostic of error.diagnostics) this.add(diagnostic);
+    return undefined;
+  }
+
+  /** Returns the diagnostics, ordered by file and line. */
+  list(): readonly Diagnostic[] {
+    return [...this.#entries.values()].sort(
+      (a, b) => a.file.localeCompare(b.file, "en") || a.line - b.line,
+    );
+  }
+
+  throwIfErrors(): void {
+    if (this.hasErrors) throw new ComposeError(this.list());
+  }
+}

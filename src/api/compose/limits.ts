@@ -1,0 +1,19 @@
+/**
+ * Maximum number of values in a Compose file after expanding aliases. Large files have a few
+ * thousand.
+ */
+export const MAX_COMPOSE_VALUES = 100_000;
+/** Maximum size of a Compose or env file. The largest public Compose files have about 100 kB. */
+export const MAX_TEXT_FILE_BYTES = 4 * 1024 * 1024;
+/** Maximum number of Compose files in a project, counting each `include` and `extends`. */
+export const MAX_COMPOSE_FILES = 500;
+/** Maximum length of a chain of `extends`, which the loader follows recursively. */
+export const MAX_EXTENDS_DEPTH = 100;
+/** Maximum depth of `${A:-${B:-…}}`, which the interpolator follows recursively. */
+export const MAX_VARIABLE_DEPTH = 32;
+/** Maximum length of an interpolated value. Variables in env files can expand exponentially. */
+export const MAX_INTERPOLATED_LENGTH = 1024 * 1024;
+/** Maximum number of ports of a service after expanding ranges: all of them, for TCP and UDP. */
+export const MAX_SERVICE_PORTS = 2 * 65_535;
+/** Number of errors after which loading stops, because further ones would not be read. */
+export const MAX_ERRORS = 100;

@@ -1,0 +1,330 @@
+// Turns a translated project and the state of a cluster into one `ApplyRequest`. Performs no I/O.
+import type {
+  ApplyRequest,
+  ControlFailure,
+  NamespaceContents,
+  ObjectRemoval,
+  Owner,
+  ServiceRow,
+  ServiceSpec,
+  TaskSpec,
+  VolumeSpec,
+} from "../../model/index.ts";
+import {
+  type ComposeError,
+  createComposeError,
+  type Diagnostic,
+  Diagnostics,
+} from "./diagnostics.ts";
+import { NO_LOCATION } from "./project/files.ts";
+import { locate } from "./schema/origins.ts";
+import { getServiceProgress } from "./status.ts";
+import {
+  getServiceName,
+  omitEmpty,
+  STACK_NAMESPACE_LABEL,
+  withProjectLabel,
+} from "./translate/context.ts";
+import { isDockerSocket, isLocalVolume } from "./translate/mounts.ts";
+import type { TranslatedService, Workload } from "./translate/project.ts";
+
+/** Container label that changes with each build of an image that has no digest. */
+const IMAGE_ID_LABEL = "com.docker.stack.image-id";
+
+export interface ResolvedImage {
+  /** The image, with a digest if a registry has it. */
+  readonly reference: string;
+  /** The image's ID, if it exists only in the engine of the local node. */
+  readonly localId?: string;
+  /** Credentials in the format of `X-Registry-Auth`. */
+  readonly registryAuth?: string | undefined;
+}
+
+export interface UpOptions {
+  readonly current: NamespaceContents;
+  /** By service key. A service without an entry runs its image as named. */
+  readonly images?: ReadonlyMap<string, ResolvedImage>;
+  /** The node that has the project's directory and its built images. */
+  readonly localNode?: { readonly id: string; readonly name: string };
+  readonly nodeCount?: number;
+  /** `always` replaces the tasks of unchanged services, and `never` leaves changed ones alone. */
+  readonly recreate?: "always" | "changed" | "never";
+  readonly removesOrphans?: boolean;
+  readonly isSuspended?: boolean;
+}
+
+export interface Plan {
+  readonly request: ApplyRequest;
+  readonly warnings: readonly Diagnostic[];
+}
+
+export function getProjectOwner(name: string): Owner {
+  return { FrontEnd: "compose", Kind: "project", Name: name };
+}
+
+/** Plans `compose up`. */
+export function planUp(workload: Workload, options: UpOptions): Plan {
+  const { project } = workload;
+  const { current, recreate = "changed" } = options;
+  const diagnostics = new Diagnostics();
+  const rows = new Map(current.services.map((row) => [row.spec.Name, row]));
+  const volumes = new Map<string, VolumeSpec>();
+  const known = new Set([...rows.keys(), ...workload.services.map(({ spec }) => spec.Name)]);
+  const services = workload.services.flatMap((translated): ServiceSpec[] => {
+    const row = rows.get(translated.spec.Name);
+    if (row !== undefined && recreate === "never") return [];
+    const own = listVolumes(workload, translated.spec);
+    for (const volume of own) volumes.set(volume.Name, volume);
+    const { DependsOn = [], ...spec } = withImage(
+      translated.spec,
+      options.images?.get(translated.key),
+    );
+    const TaskTemplate: TaskSpec = {
+      ...spec.TaskTemplate,
+      ...buildLocalPlacement(workload, translated, options, diagnostics),
+      ...omitEmpty({
+        Volumes: own.map(({ Name }, index) => ({ Name: `volume-${index}`, Persistent: { Name } })),
+      }),
+      ForceUpdate: getForceUpdate(row, options),
+    };
+    warnAboutLocalProvider(translated, options, diagnostics);
+    const dependencies = DependsOn.filter(({ Service }) => known.has(Service));
+    return [
+      {
+        ...spec,
+        TaskTemplate,
+        ...omitEmpty({ DependsOn: dependencies, Suspended: options.isSuspended }),
+      },
+    ];
+  });
+  const defined = new Set(
+    Object.keys(project.allServices).map((key) => getServiceName(project, key)),
+  );
+  const orphans = [...rows.keys()].filter((name) => !defined.has(name));
+  if (orphans.length > 0 && !options.removesOrphans)
+    diagnostics.warn(
+      NO_LOCATION,
+      `the files no longer define ${orphans.join(", ")}; remove them with --remove-orphans`,
+    );
+  const request = {
+    namespace: project.name,
+    owner: getProjectOwner(project.name),
+    ...toSpecs(workload),
+    services,
+    volumes: [...volumes.values()],
+    remove: options.removesOrphans
+      ? orphans.map((name) => ({ kind: "service" as const, name }))
+      : [],
+  };
+  return { request, warnings: diagnostics.list() };
+}
+
+/** Plans `stack deploy`. `prunedServices` are the names of the services to remove. */
+export function planStack(
+  workload: Workload,
+  images: ReadonlyMap<string, ResolvedImage>,
+  prunedServices: readonly string[],
+): ApplyRequest {
+  return {
+    ...toSpecs(workload),
+    services: workload.services.map(({ key, spec }) => withImage(spec, images.get(key))),
+    remove: prunedServices.map((name) => ({ kind: "service", name })),
+  };
+}
+
+function toSpecs({ networks, secrets, configs }: Workload): ApplyRequest {
+  return {
+    networks: networks.map(({ spec }) => spec),
+    secrets: secrets.map(({ spec }) => spec),
+    configs: configs.map(({ spec }) => spec),
+  };
+}
+
+function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): ServiceSpec {
+  if (image === undefined) return spec;
+  const { ContainerSpec: main = {}, InitContainers = [] } = spec.TaskTemplate;
+  const { reference, localId, registryAuth } = image;
+  const change = {
+    Image: reference,
+    ...(registryAuth === undefined ? {} : { PullOptions: { RegistryAuth: registryAuth } }),
+    ...(localId === undefined
+      ? {}
+      : { PullPolicy: "never" as const, Labels: { ...main.Labels, [IMAGE_ID_LABEL]: localId } }),
+  };
+  const inits = InitContainers.map((init) =>
+    init.Image === main.Image ? { ...init, ...change } : init,
+  );
+  const containers = {
+    ContainerSpec: { ...main, ...change },
+    ...omitEmpty({ InitContainers: inits }),
+  };
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ...containers } };
+}
+
+/**
+ * Lists the volume objects behind a service's mounts. They keep all services that share a volume on
+ * the node that has its data. A global service has a separate volume on each node instead.
+ */
+function listVolumes({ project }: Workload, spec: ServiceSpec): VolumeSpec[] {
+  const isGlobal = spec.Mode.Global !== undefined || spec.Mode.GlobalJob !== undefined;
+  if (isGlobal || spec.Labels["kvorum.volumes"] === "cache") return [];
+  const mounts = (spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(
+    // External volumes lack the label.
+    (mount) => isLocalVolume(mount) && mount.VolumeOptions?.Labels?.[STACK_NAMESPACE_LABEL],
+  );
+  const bySource = new Map(mounts.map((mount) => [mount.Source ?? "", mount]));
+  return [...bySource].map(([name, { VolumeOptions }]) => ({
+    Name: name,
+    LocalName: name,
+    Labels: withProjectLabel(project, VolumeOptions?.Labels),
+    ...omitEmpty({ Driver: VolumeOptions?.DriverConfig }),
+  }));
+}
+
+/** Pins a service to the local node if its image or mounted files exist only there. */
+function buildLocalPlacement(
+  { project }: Workload,
+  { key, service, spec }: TranslatedService,
+  { images, localNode, nodeCount = 1 }: UpOptions,
+  diagnostics: Diagnostics,
+): Pick<TaskSpec, "Placement"> {
+  if (localNode === undefined) return {};
+  const { Placement = {}, ContainerSpec } = spec.TaskTemplate;
+  const { Constraints = [] } = Placement;
+  const projectMount = ContainerSpec?.Mounts?.find(
+    ({ Type, Source }) => Type === "bind" && `${Source}/`.startsWith(`${project.directory}/`),
+  );
+  const effect = `so placement constraints pin the service to ${localNode.name}`;
+  if (images?.get(key)?.localId !== undefined)
+    diagnostics.warn(
+      locate(service, "build"),
+      `the image is in no registry, ${effect}; push it with kvorum compose build --push`,
+    );
+  else if (projectMount !== undefined && nodeCount > 1 && Constraints.length === 0)
+    diagnostics.warn(
+      locate(service, "volumes"),
+      `${projectMount.Source} is in the project's directory, ${effect}; use configs, or set constraints`,
+    );
+  else return {};
+  return { Placement: { ...Placement, Constraints: [...Constraints, `node.id==${localNode.id}`] } };
+}
+
+/** Warns about Traefik's Docker provider, which lists the containers of only one engine. */
+function warnAboutLocalProvider(
+  { service, spec }: TranslatedService,
+  { nodeCount = 1 }: UpOptions,
+  diagnostics: Diagnostics,
+): void {
+  const { Args = [], Mounts = [] } = spec.TaskTemplate.ContainerSpec ?? {};
+  const usesProvider = Args.some((arg) => /^--providers\.docker(=true)?$/i.test(arg));
+  if (nodeCount > 1 && usesProvider && Mounts.some(({ Source }) => isDockerSocket(Source)))
+    diagnostics.warn(
+      locate(service, "command"),
+      "--providers.docker finds only the containers on its own node; use --providers.swarm and deploy.labels",
+    );
+}
+
+/** Returns the counter whose increase replaces all tasks. A service that has given up is retried. */
+function getForceUpdate(row: ServiceRow | undefined, { current, recreate }: UpOptions): number {
+  if (row === undefined) return 0;
+  const isRetried = getServiceProgress(row, current.tasks).state === "failed";
+  return row.spec.TaskTemplate.ForceUpdate + (recreate === "always" || isRetried ? 1 : 0);
+}
+
+/**
+ * Plans the removal of the secrets, configs and networks that the project no longer uses. Those of
+ * each service's previous spec remain, so that it can be rolled back.
+ */
+export function planCleanup(name: string, current: NamespaceContents): ApplyRequest {
+  const tasks = current.services
+    .flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec])
+    .map(({ TaskTemplate }) => TaskTemplate);
+  const used = new Set(
+    tasks.flatMap(({ ContainerSpec: { Secrets = [], Configs = [] } = {}, Networks = [] }) => [
+      ...Secrets.map(({ SecretID }) => SecretID),
+      ...Configs.map(({ ConfigID }) => ConfigID),
+      ...Networks.map(({ Target }) => Target),
+    ]),
+  );
+  const remove = listRemovals(
+    name,
+    current,
+    ["secret", "config", "network"],
+    ({ id }) => !used.has(id),
+  );
+  return { namespace: name, owner: getProjectOwner(name), remove };
+}
+
+export interface DownOptions {
+  /** Names of the services to remove. If absent, the whole project is removed. */
+  readonly services?: readonly string[] | undefined;
+  readonly removesVolumes?: boolean;
+}
+
+/** Plans `compose down`. */
+export function planDown(
+  name: string,
+  current: NamespaceContents,
+  options: DownOptions,
+): ApplyRequest {
+  const isRemoved = ({ spec }: OwnedRow): boolean => options.services?.includes(spec.Name) ?? true;
+  const volumesOfRemoved = current.services
+    .filter(isRemoved)
+    .flatMap(({ spec }) => spec.TaskTemplate.Volumes ?? [])
+    .map(({ Persistent }) => Persistent?.Name);
+  const isWhole = options.services === undefined;
+  const remove = [
+    ...listRemovals(name, current, ["service"], isRemoved),
+    ...listRemovals(name, current, ["secret", "config", "network"], () => isWhole),
+    ...listRemovals(
+      name,
+      current,
+      options.removesVolumes ? ["volume"] : [],
+      ({ spec }) => isWhole || volumesOfRemoved.includes(spec.Name),
+    ),
+  ];
+  return { namespace: name, owner: getProjectOwner(name), remove };
+}
+
+interface OwnedRow {
+  readonly id: string;
+  readonly spec: { readonly Name: string; readonly Owner?: Owner };
+}
+
+/** Reports whether a project created an object. A Kubernetes namespace can have the same name. */
+export function isProjectObject(name: string, { spec: { Owner } }: OwnedRow): boolean {
+  return Owner?.FrontEnd === "compose" && Owner.Name === name;
+}
+
+function listRemovals(
+  name: string,
+  current: NamespaceContents,
+  kinds: readonly ObjectRemoval["kind"][],
+  predicate: (row: OwnedRow) => boolean,
+): ObjectRemoval[] {
+  return kinds.flatMap((kind) => {
+    const rows: readonly OwnedRow[] = current[`${kind}s`];
+    return rows
+      .filter((row) => isProjectObject(name, row) && predicate(row))
+      .map(({ spec }) => ({ kind, name: spec.Name, ifUnused: kind !== "service" }));
+  });
+}
+
+/** Converts the leader's rejection to an error at the line that defines the rejected object. */
+export function locateFailure(
+  workload: Workload,
+  { message, object }: ControlFailure,
+): ComposeError {
+  const { services, networks, secrets, configs } = workload;
+  const byKind = {
+    service: services,
+    network: networks,
+    secret: secrets,
+    config: configs,
+    volume: [],
+    route: [],
+  };
+  const definitions = object === undefined ? [] : byKind[object.kind];
+  const found = definitions.find(({ spec }) => spec.Name === object?.name);
+  return createComposeError(found?.at ?? { ...NO_LOCATION, path: object?.name ?? "" }, message);
+}

@@ -1,0 +1,92 @@
+import { stringify } from "yaml";
+import { formatDuration } from "../../lib/util/duration.ts";
+import { listDependencies } from "./project/dependencies.ts";
+import type { Project } from "./project/load.ts";
+import { listResourceReferences } from "./project/validate.ts";
+import { RESOURCE_SECTIONS } from "./schema/file.ts";
+import { getEntry, getOrigins, isMapping } from "./schema/origins.ts";
+import type { ComposeService } from "./schema/service.ts";
+import { getResourceName } from "./translate/context.ts";
+
+const DURATIONS = new Set([
+  "interval",
+  "timeout",
+  "start_period",
+  "start_interval",
+  "stop_grace_period",
+  "delay",
+  "monitor",
+  "window",
+]);
+/** Numbers that docker compose prints as strings. */
+const QUOTED_NUMBERS = /^(published|memory|size|shm_size|mem_limit|mem_reservation|memswap_limit)$/;
+
+/**
+ * Serializes a project as one Compose file, with files merged, variables interpolated and short
+ * syntax expanded. A stack omits the keys that it ignores.
+ */
+export function formatProject(project: Project, format: "yaml" | "json"): string {
+  const isCompose = project.dialect === "compose";
+  const document = isCompose ? normalizeDocument(project) : project.document;
+  const plain = toComposeSyntax(document, "", isCompose);
+  return format === "json"
+    ? `${JSON.stringify(plain, undefined, 2)}\n`
+    : stringify(plain, { aliasDuplicateObjects: false, sortMapEntries: true, version: "1.1" });
+}
+
+/** Makes names and defaults explicit and omits unused resources, as `docker compose config` does. */
+function normalizeDocument(project: Project): object {
+  const services = Object.entries(project.document.services ?? {}).map(
+    ([key, service]) => [key, normalizeService(service)] as const,
+  );
+  const references = services.flatMap(([, service]) => listResourceReferences(service));
+  const sections = RESOURCE_SECTIONS.flatMap((section) => {
+    const entries = references
+      .filter((reference) => reference.section === section)
+      .map(({ key }) => {
+        const definition = getEntry(project.document[section], key) ?? {};
+        return [key, { ...definition, name: getResourceName(project, key, definition) }];
+      });
+    return entries.length === 0 ? [] : [[section, Object.fromEntries(entries)]];
+  });
+  return {
+    name: project.name,
+    services: Object.fromEntries(services),
+    ...Object.fromEntries(sections),
+  };
+}
+
+function normalizeService(service: ComposeService): ComposeService {
+  const dependencies = listDependencies(service, "compose").map(
+    ({ key, condition, isRequired }) => [
+      key,
+      { ...getEntry(service.depends_on, key), condition, required: isRequired },
+    ],
+  );
+  const usesDefault = !service.network_mode && Object.keys(service.networks ?? {}).length === 0;
+  return {
+    ...service,
+    ...(usesDefault ? { networks: { default: {} } } : {}),
+    ...(dependencies.length === 0 ? {} : { depends_on: Object.fromEntries(dependencies) }),
+  };
+}
+
+function toComposeSyntax(value: unknown, key: string, isCompose: boolean): unknown {
+  if (typeof value === "string") return value.replaceAll("$", "$$$$");
+  if (typeof value === "number") {
+    if (DURATIONS.has(key)) return formatDuration(BigInt(value));
+    if (isCompose && key === "mode") return `0${value.toString(8)}`;
+    return isCompose && QUOTED_NUMBERS.test(key) ? String(value) : value;
+  }
+  if (Array.isArray(value)) return value.map((item) => toComposeSyntax(item, "", isCompose));
+  if (!isMapping(value)) return value;
+  const ignored = [...getOrigins(value).keys].flatMap(([name, { unsupported }]) =>
+    isCompose && unsupported !== undefined ? [[name, unsupported.value] as const] : [],
+  );
+  return Object.fromEntries(
+    [...Object.entries(value), ...ignored].map(([name, each]) => [
+      name,
+      toComposeSyntax(each, name, isCompose),
+    ]),
+  );
+}

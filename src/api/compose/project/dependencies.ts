@@ -1,0 +1,79 @@
+import type { Diagnostics, Location } from "../diagnostics.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import type { Dialect } from "../schema/readers.ts";
+import type { ComposeService } from "../schema/service.ts";
+
+export type Services = Readonly<Record<string, ComposeService>>;
+
+export interface Dependency {
+  /** The key of the other service. */
+  readonly key: string;
+  readonly condition: "service_started" | "service_healthy" | "service_completed_successfully";
+  readonly isRequired: boolean;
+  readonly at: Location;
+}
+
+/**
+ * Lists the services that a service waits for, including those that `links` and `volumes_from`
+ * imply. Like docker stack, a stack ignores the list form of `depends_on`.
+ */
+export function listDependencies(service: ComposeService, dialect: Dialect): Dependency[] {
+  const all = new Map<string, Dependency>();
+  for (const field of ["links", "volumes_from"] as const)
+    for (const [key = ""] of (service[field] ?? []).map((item) => item.split(":")))
+      if (key !== "container")
+        all.set(key, {
+          key,
+          condition: "service_started",
+          isRequired: true,
+          at: locate(service, field),
+        });
+  const declared = service.depends_on ?? {};
+  for (const [key, { condition, required = true }] of Object.entries(declared))
+    if (dialect === "compose" || condition !== undefined)
+      all.set(key, {
+        key,
+        condition: condition ?? "service_started",
+        isRequired: required,
+        at: locate(declared, key),
+      });
+  return [...all.values()];
+}
+
+/**
+ * Returns the specified services and, transitively, their dependencies. Each comes after the
+ * services that it depends on. Reports cycles.
+ */
+export function sortByDependencies(
+  services: Services,
+  keys: readonly string[],
+  dialect: Dialect,
+  diagnostics: Diagnostics,
+): string[] {
+  const sorted = new Set<string>();
+  // An explicit stack, because a chain can be as long as the file.
+  const path: { readonly key: string; readonly pending: Dependency[] }[] = [];
+  const visiting = new Set<string>();
+  const enter = (key: string): void => {
+    const service = getEntry(services, key);
+    if (service === undefined || sorted.has(key)) return;
+    path.push({ key, pending: listDependencies(service, dialect).reverse() });
+    visiting.add(key);
+  };
+  for (const root of keys) {
+    enter(root);
+    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      const next = top.pending.pop();
+      if (next === undefined) {
+        sorted.add(top.key);
+        visiting.delete(top.key);
+        path.pop();
+      } else if (visiting.has(next.key)) {
+        const chain = path.map(({ key }) => key);
+        const cycle = [...chain.slice(chain.indexOf(next.key)), next.key];
+        diagnostics.error(next.at, `dependency cycle: ${cycle.join(" -> ")}`);
+      } else enter(next.key);
+    }
+  }
+  return [...sorted];
+}

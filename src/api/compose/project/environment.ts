@@ -1,0 +1,133 @@
+import { ComposeError, Diagnostics, type Location } from "../diagnostics.ts";
+import { getEntry, getOrigins, type KeyOrigin, locate, withOrigins } from "../schema/origins.ts";
+import type { Dialect } from "../schema/readers.ts";
+import type { ComposeService } from "../schema/service.ts";
+import { type EnvEntries, parseEnvFile, parseRawEnvFile } from "../syntax/env-file.ts";
+import type { VariableScope } from "../syntax/interpolate.ts";
+import type { ProjectFiles, Variables } from "./files.ts";
+
+export function createScope(variables: Variables, diagnostics: Diagnostics): VariableScope {
+  return { lookup: (name) => getEntry(variables, name), diagnostics };
+}
+
+/** Reads env files such as `.env`. Later files override earlier ones. */
+export async function readVariables(
+  files: ProjectFiles,
+  paths: readonly string[],
+  at: Location,
+  scope: VariableScope,
+): Promise<Variables> {
+  const variables = new Map<string, string>();
+  const lookup: VariableScope["lookup"] = (name, use) =>
+    scope.lookup(name, use) ?? variables.get(name);
+  for (const path of paths) {
+    const text = await files.readText(path, at);
+    const entries = parseEnvFile(files.getDisplayName(path), text, { ...scope, lookup });
+    for (const [name, { value }] of entries) variables.set(name, value);
+  }
+  return Object.fromEntries(variables);
+}
+
+/** Reads a directory's `.env`, if it has one. */
+export async function readDotEnv(
+  files: ProjectFiles,
+  directory: string,
+  at: Location,
+  scope: VariableScope,
+): Promise<Variables> {
+  const path = files.resolve(".env", directory);
+  return readVariables(files, (await files.exists(path, at)) ? [path] : [], at, scope);
+}
+
+/**
+ * Replaces a service's `env_file` and `label_file` with their contents, because the nodes cannot
+ * read the client's files. A variable without a value takes it from the scope.
+ */
+export async function inlineServiceFiles(
+  service: ComposeService,
+  files: ProjectFiles,
+  scope: VariableScope,
+  dialect: Dialect,
+): Promise<ComposeService> {
+  const { env_file: envFiles = [], label_file: labelFiles = [], ...rest } = service;
+  const { environment = {}, labels = {} } = service;
+  const own = Object.entries(environment).map(
+    ([name, value]) =>
+      [name, value ?? scope.lookup(name, locate(environment, name)) ?? null] as const,
+  );
+  const resolved = withOrigins(Object.fromEntries(own), getOrigins(environment));
+  const variables = new Map<string, { readonly value: string; readonly at: Location }>();
+  const fileScope: VariableScope = {
+    ...scope,
+    lookup: (name, at) =>
+      scope.lookup(name, at) ?? getEntry(resolved, name) ?? variables.get(name)?.value,
+  };
+  for (const entry of envFiles) {
+    const at = locate(entry);
+    if (entry.required === false && !(await files.exists(entry.path, at))) continue;
+    const text = await files.readText(entry.path, at);
+    const name = files.getDisplayName(entry.path);
+    const isRaw = entry.format === "raw";
+    const entries =
+      isRaw || dialect === "compose"
+        ? (isRaw ? parseRawEnvFile : parseEnvFile)(name, text, fileScope)
+        : parseStackEnvFile(name, text, fileScope);
+    for (const [variable, found] of entries) variables.set(variable, found);
+  }
+  let allLabels = labels;
+  for (const path of labelFiles.toReversed()) {
+    const text = await files.readText(path, locate(service, "label_file"));
+    allLabels = addEntries(allLabels, parseEnvFile(files.getDisplayName(path), text, scope));
+  }
+  return {
+    ...rest,
+    ...(own.length + variables.size === 0 && service.environment === undefined
+      ? {}
+      : { environment: addEntries(resolved, variables) }),
+    ...(labelFiles.length === 0 ? {} : { labels: allLabels }),
+  };
+}
+
+/** Adds entries to a decoded mapping, unless it already has a value for them. */
+function addEntries<T extends string | null>(
+  mapping: Readonly<Record<string, T>>,
+  entries: EnvEntries,
+): Readonly<Record<string, T | string>> {
+  const { at, keys } = getOrigins(mapping);
+  const added = [...entries].filter(([name]) => (getEntry(mapping, name) ?? null) === null);
+  const addedKeys = added.map(([name, entry]): [string, KeyOrigin] => [name, { at: entry.at }]);
+  return withOrigins(
+    { ...mapping, ...Object.fromEntries(added.map(([name, { value }]) => [name, value])) },
+    { at, keys: new Map([...keys, ...addedKeys]) },
+  );
+}
+
+/**
+ * Parses an env file as docker stack does, and warns about each line that docker compose would read
+ * differently. A file that only docker compose accepts is read in its way.
+ */
+function parseStackEnvFile(file: string, text: string, scope: VariableScope): EnvEntries {
+  let entries: EnvEntries;
+  try {
+    entries = parseRawEnvFile(file, text, scope);
+  } catch (error) {
+    if (!(error instanceof ComposeError)) throw error;
+    for (const at of error.diagnostics)
+      scope.diagnostics.warn(
+        { ...at, path: "environment" },
+        "docker stack would reject this line, so the file is read as docker compose reads it",
+      );
+    return parseEnvFile(file, text, scope);
+  }
+  const ignoredDiagnostics = new Diagnostics();
+  const composeEntries = ignoredDiagnostics.attempt(() =>
+    parseEnvFile(file, text, { ...scope, diagnostics: ignoredDiagnostics }),
+  );
+  for (const [name, { value, at }] of entries)
+    if (composeEntries !== undefined && composeEntries.get(name)?.value !== value)
+      scope.diagnostics.warn(
+        { ...at, path: `environment.${name}` },
+        "the value is taken literally; docker compose would interpret its quotes, comment, variables or spaces",
+      );
+  return entries;
+}

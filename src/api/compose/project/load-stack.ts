@@ -1,0 +1,109 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { ComposeError, type Diagnostic, Diagnostics } from "../diagnostics.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import type { ComposeService } from "../schema/service.ts";
+import type { VariableScope } from "../syntax/interpolate.ts";
+import { getProjectDirectory, type ProjectSource, resolveComposePaths } from "./discover.ts";
+import { createScope, readDotEnv } from "./environment.ts";
+import { type ComposeHost, NO_LOCATION, ProjectFiles, type Variables } from "./files.ts";
+import { loadProject, type Project } from "./load.ts";
+
+/** Keys whose values depend on the dialect even if no variable or env file is involved. */
+const COMPARED_KEYS = ["environment", "ports"] as const;
+
+/**
+ * Loads files as docker stack does, and warns wherever docker compose would read them differently.
+ * What only docker compose accepts is read in its way. Rejects with `ComposeError`.
+ */
+export async function loadStackProject(
+  host: ComposeHost,
+  name: string,
+  fileNames: readonly string[],
+): Promise<Project> {
+  const files = new ProjectFiles(host);
+  const paths = resolveComposePaths(files, fileNames);
+  const directory = getProjectDirectory(files, paths);
+  const source: ProjectSource = { name, paths, directory, variables: host.env };
+  const quietScope = createScope(host.env, new Diagnostics());
+  const dotEnv = await readDotEnv(files, directory, NO_LOCATION, quietScope).catch(ignoreInvalid);
+  const composeVariables = { ...dotEnv, ...(name === "" ? {} : { COMPOSE_PROJECT_NAME: name }) };
+  const load = (usesComposeVariables: boolean): Promise<Project> => {
+    const scope = createStackScope(host.env, composeVariables, usesComposeVariables);
+    return loadProject({ files, source, scope, dialect: "stack" });
+  };
+  const stack = await load(false).catch(async (error: unknown) => {
+    const retried =
+      error instanceof ComposeError ? await load(true).catch(ignoreInvalid) : undefined;
+    if (retried === undefined) throw error;
+    return retried;
+  });
+  const scope = createScope({ ...composeVariables, ...host.env }, new Diagnostics());
+  const compose = await loadProject({ files, source, scope, dialect: "compose" }).catch(
+    ignoreInvalid,
+  );
+  return { ...stack, warnings: addDifferences(stack, compose) };
+}
+
+function ignoreInvalid(error: unknown): undefined {
+  if (error instanceof ComposeError) return undefined;
+  throw error;
+}
+
+/** Returns a scope that warns about each use of a variable that only docker compose defines. */
+function createStackScope(
+  env: Variables,
+  composeVariables: Variables,
+  usesComposeVariables: boolean,
+): VariableScope {
+  const diagnostics = new Diagnostics();
+  const lookup: VariableScope["lookup"] = (name, at) => {
+    const own = getEntry(env, name);
+    const other = getEntry(composeVariables, name);
+    if (own !== undefined || other === undefined) return own;
+    const origin = name === "COMPOSE_PROJECT_NAME" ? "the project name" : ".env";
+    diagnostics.warn(
+      at,
+      usesComposeVariables
+        ? `${name} is taken from ${origin}, because the stack is invalid without that`
+        : `docker compose would take ${name} from ${origin}, but a stack does not; export it, or use kvorum compose up`,
+    );
+    return usesComposeVariables ? other : undefined;
+  };
+  return { lookup, diagnostics };
+}
+
+/** Returns the stack's warnings, and adds one for each difference that none of them explains. */
+function addDifferences(stack: Project, compose: Project | undefined): readonly Diagnostic[] {
+  const diagnostics = new Diagnostics();
+  for (const warning of stack.warnings) diagnostics.add(warning);
+  for (const [key, service] of Object.entries(stack.document.services ?? {})) {
+    const other = getEntry(compose?.document.services, key);
+    if (other !== undefined) compareService(service, other, stack.warnings, diagnostics);
+    for (const field of ["command", "entrypoint"] as const)
+      if (service[field]?.length === 0)
+        diagnostics.warn(
+          locate(service, field),
+          `ignored because it is empty; docker compose would clear the image's ${field}`,
+        );
+  }
+  if (stack.document.name !== undefined && stack.document.name !== stack.name)
+    diagnostics.warn(locate(stack.document, "name"), "ignored: the command line names the stack");
+  return diagnostics.list();
+}
+
+function compareService(
+  service: ComposeService,
+  other: ComposeService,
+  known: readonly Diagnostic[],
+  diagnostics: Diagnostics,
+): void {
+  for (const field of COMPARED_KEYS) {
+    if (deepEqual(service[field], other[field])) continue;
+    const at = locate(service, service[field] === undefined ? "env_file" : field);
+    const isExplained = known.some(
+      ({ path }) => path.startsWith(field) || path.startsWith(`${locate(service).path}.${field}`),
+    );
+    if (!isExplained)
+      diagnostics.warn(at, `docker compose would combine the ${field} of this service differently`);
+  }
+}

@@ -1,0 +1,133 @@
+import { type Diagnostic, Diagnostics } from "../diagnostics.ts";
+import type { ComposeDocument } from "../schema/file.ts";
+import { getEntry, getOrigins, withOrigins } from "../schema/origins.ts";
+import { type Dialect, suggest } from "../schema/readers.ts";
+import type { ComposeService } from "../schema/service.ts";
+import type { VariableScope } from "../syntax/interpolate.ts";
+import type { Services } from "./dependencies.ts";
+import {
+  checkProjectName,
+  discoverProject,
+  type ProjectOptions,
+  type ProjectSource,
+  splitList,
+} from "./discover.ts";
+import { DocumentLoader, mapServices } from "./documents.ts";
+import { createScope, inlineServiceFiles } from "./environment.ts";
+import { type ComposeHost, NO_LOCATION, ProjectFiles } from "./files.ts";
+import { removeReplacedItems } from "./merge.ts";
+import { reportInvalidImage, validateDocument } from "./validate.ts";
+
+/** A valid, merged and interpolated set of Compose files. */
+export interface Project extends ProjectSource {
+  readonly dialect: Dialect;
+  /** Has only the services that the active profiles enable. */
+  readonly document: ComposeDocument;
+  readonly allServices: Services;
+  readonly warnings: readonly Diagnostic[];
+  readonly files: ProjectFiles;
+  /** Returns the variables of a definition such as `secrets.token`, which `include` can extend. */
+  readonly getScope: (definition: string) => VariableScope;
+}
+
+export interface ServiceSelection {
+  readonly profiles?: readonly string[];
+  /** Services that the user named. Their profiles are enabled too. */
+  readonly services?: readonly string[];
+}
+
+/** Loads a project as docker compose does. Rejects with a `ComposeError` that lists all errors. */
+export async function loadComposeProject(
+  host: ComposeHost,
+  options: ProjectOptions & ServiceSelection = {},
+): Promise<Project> {
+  const files = new ProjectFiles(host);
+  const diagnostics = new Diagnostics();
+  const source = await discoverProject(files, options, diagnostics);
+  const scope = createScope(source.variables, diagnostics);
+  return loadProject({ files, source, scope, dialect: "compose", selection: options });
+}
+
+/** Returns a project's name without validating its services. */
+export async function findProjectName(host: ComposeHost, options: ProjectOptions): Promise<string> {
+  const name = options.name || host.env["COMPOSE_PROJECT_NAME"];
+  if (name) return checkProjectName(name);
+  return (await discoverProject(new ProjectFiles(host), options, new Diagnostics())).name;
+}
+
+interface LoadRequest {
+  readonly files: ProjectFiles;
+  readonly source: ProjectSource;
+  readonly scope: VariableScope;
+  readonly dialect: Dialect;
+  readonly selection?: ServiceSelection;
+}
+
+export async function loadProject(request: LoadRequest): Promise<Project> {
+  const { files, source, scope, dialect, selection = {} } = request;
+  const { diagnostics } = scope;
+  const loader = new DocumentLoader(files, dialect, diagnostics);
+  const unit = { directory: source.directory, scope, ancestors: [] };
+  const merged =
+    (await loader.load(source.paths, NO_LOCATION, unit).catch((e) => diagnostics.record(e))) ?? {};
+  const allServices = merged.services ?? {};
+  const profiles = selection.profiles?.length
+    ? selection.profiles
+    : splitList(scope.lookup("COMPOSE_PROFILES", NO_LOCATION), ",");
+  const services = selectEnabledServices(allServices, { ...selection, profiles }, diagnostics);
+  for (const service of Object.values(services)) reportInvalidImage(service, diagnostics);
+  // The remaining checks would also report the consequences of these errors.
+  diagnostics.throwIfErrors();
+
+  const getScope = (definition: string): VariableScope =>
+    loader.includedScopes.get(definition) ?? scope;
+  const document = await mapServices({ ...merged, services }, async (key, service) => {
+    if (dialect === "stack") return service;
+    const inlined = await inlineServiceFiles(
+      service,
+      files,
+      getScope(`services.${key}`),
+      dialect,
+    ).catch((error) => diagnostics.record(error));
+    return removeDuplicates(inlined ?? service);
+  });
+  validateDocument({ document, allServices, dialect, diagnostics });
+  diagnostics.throwIfErrors();
+  return {
+    ...source,
+    dialect,
+    document,
+    allServices,
+    files,
+    getScope,
+    warnings: diagnostics.list(),
+  };
+}
+
+function selectEnabledServices(
+  all: Services,
+  { profiles = [], services = [] }: ServiceSelection,
+  diagnostics: Diagnostics,
+): Services {
+  for (const key of services)
+    if (getEntry(all, key) === undefined && !diagnostics.hasErrors)
+      diagnostics.error(NO_LOCATION, `no such service: ${key}${suggest(key, Object.keys(all))}`);
+  const active = new Set([
+    ...profiles,
+    ...services.flatMap((key) => getEntry(all, key)?.profiles ?? []),
+  ]);
+  const enabled = Object.entries(all).filter(
+    ([, { profiles: own = [] }]) =>
+      own.length === 0 || active.has("*") || own.some((profile) => active.has(profile)),
+  );
+  return withOrigins(Object.fromEntries(enabled), getOrigins(all));
+}
+
+/** Keeps only the last of a service's mounts with the same target, and of its identical ports. */
+function removeDuplicates(service: ComposeService): ComposeService {
+  const lists = (["ports", "volumes", "secrets", "configs", "tmpfs"] as const).flatMap((key) => {
+    const items = service[key];
+    return items === undefined ? [] : [[key, removeReplacedItems<unknown>(key, items, "compose")]];
+  });
+  return { ...service, ...Object.fromEntries(lists) };
+}

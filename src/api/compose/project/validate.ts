@@ -1,0 +1,127 @@
+import { isImageReference } from "../../../lib/util/image-reference.ts";
+import type { Diagnostics, Location } from "../diagnostics.ts";
+import type { ComposeDocument, ResourceSection } from "../schema/file.ts";
+import { getEntry, getOrigins, isMapping, locate } from "../schema/origins.ts";
+import { type Dialect, suggest } from "../schema/readers.ts";
+import type { ComposeService } from "../schema/service.ts";
+import { listDependencies, type Services, sortByDependencies } from "./dependencies.ts";
+
+interface Validation {
+  /** The project, with only the services that its profiles enable. */
+  readonly document: ComposeDocument;
+  readonly allServices: Services;
+  readonly dialect: Dialect;
+  readonly diagnostics: Diagnostics;
+}
+
+/** Reports the problems that become visible only after the files have been merged. */
+export function validateDocument(validation: Validation): void {
+  const { document, dialect, diagnostics } = validation;
+  const services = document.services ?? {};
+  reportUnsupportedKeys(document, diagnostics);
+  for (const [key, service] of Object.entries(services)) {
+    if (!/^[\w.-]+$/.test(key))
+      diagnostics.error(locate(service), "a service name can have letters, digits, -, _ and .");
+    checkImage(service, validation);
+    checkDependencies(service, validation);
+    for (const reference of listResourceReferences(service)) checkReference(reference, validation);
+  }
+  sortByDependencies(services, Object.keys(services), dialect, diagnostics);
+}
+
+function reportUnsupportedKeys(value: unknown, diagnostics: Diagnostics): void {
+  if (typeof value !== "object" || value === null) return;
+  for (const child of Object.values(value)) reportUnsupportedKeys(child, diagnostics);
+  for (const { at, unsupported } of getOrigins(value).keys.values()) {
+    if (unsupported === undefined) continue;
+    const { action, reason, value: content } = unsupported;
+    if (action === "refuse" && !isNeutral(content))
+      diagnostics.error(at, `not supported: ${reason}`);
+    else diagnostics.warn(at, `ignored: ${reason}`);
+  }
+}
+
+/** Reports whether a value requests nothing, as `false` and `{}` do. */
+function isNeutral(value: unknown): boolean {
+  if (isMapping(value) || Array.isArray(value)) return Object.keys(value).length === 0;
+  return value === false || value === "";
+}
+
+export function reportInvalidImage(service: ComposeService, diagnostics: Diagnostics): void {
+  const { image = "" } = service;
+  if (image === "" || isImageReference(image)) return;
+  const lowercase = image.replace(/^[^:]*/, (name) => name.toLowerCase());
+  const advice = isImageReference(lowercase) ? `; did you mean ${JSON.stringify(lowercase)}?` : "";
+  diagnostics.error(
+    locate(service, "image"),
+    `invalid image name ${JSON.stringify(image)}${advice}`,
+  );
+}
+
+function checkImage(service: ComposeService, { dialect, diagnostics }: Validation): void {
+  if (service.image || service.build !== undefined) return;
+  diagnostics.error(
+    locate(service, "image"),
+    dialect === "stack"
+      ? "image is required, because a stack runs only prebuilt images; kvorum compose up can build one"
+      : "image or build is required",
+  );
+}
+
+function checkDependencies(service: ComposeService, validation: Validation): void {
+  const { document, allServices, dialect, diagnostics } = validation;
+  const dependencies = listDependencies(service, dialect);
+  for (const { key, isRequired, at } of dependencies) {
+    if (!isRequired || getEntry(document.services, key) !== undefined) continue;
+    const profiles = getEntry(allServices, key)?.profiles;
+    diagnostics.error(
+      at,
+      profiles === undefined
+        ? `the service ${JSON.stringify(key)} is not defined${suggest(key, Object.keys(allServices))}`
+        : `the service ${key} is disabled; enable the profile ${profiles.join(" or ")}`,
+    );
+  }
+  const honored = new Set(dependencies.map(({ key }) => key));
+  if (Object.keys(service.depends_on ?? {}).some((key) => !honored.has(key)))
+    diagnostics.warn(
+      locate(service, "depends_on"),
+      "ignored: docker stack does not apply it, unlike docker compose; add a condition to wait",
+    );
+}
+
+export interface ResourceReference {
+  readonly section: ResourceSection;
+  readonly key: string;
+  readonly at: Location;
+}
+
+/** Lists the networks, volumes, secrets and configs that a service names. */
+export function listResourceReferences(service: ComposeService): ResourceReference[] {
+  const { networks = {}, volumes = [], secrets = [], configs = [] } = service;
+  const toReference =
+    (section: ResourceSection) =>
+    (item: { readonly source?: string }): ResourceReference => ({
+      section,
+      key: item.source ?? "",
+      at: locate(item),
+    });
+  return [
+    ...Object.keys(networks).map(
+      (key): ResourceReference => ({ section: "networks", key, at: locate(networks, key) }),
+    ),
+    ...volumes
+      .filter(({ type, source }) => type === "volume" && source)
+      .map(toReference("volumes")),
+    ...secrets.map(toReference("secrets")),
+    ...configs.map(toReference("configs")),
+  ];
+}
+
+function checkReference({ section, key, at }: ResourceReference, validation: Validation): void {
+  const defined = Object.keys(validation.document[section] ?? {});
+  if (defined.includes(key) || (section === "networks" && key === "default")) return;
+  validation.diagnostics.error(
+    at,
+    `${JSON.stringify(key)} is not among the ${section} at the top of the file${suggest(key, defined)}`,
+  );
+}

@@ -1,0 +1,100 @@
+import { posix } from "node:path";
+import { createComposeError } from "../diagnostics.ts";
+import type { YamlValue } from "../syntax/yaml.ts";
+import { locate } from "./origins.ts";
+import {
+  ignored,
+  type ReadContext,
+  type Reader,
+  type ReaderResult,
+  refused,
+  structOf,
+  suggest,
+  withRequired,
+} from "./readers.ts";
+import {
+  booleanValue,
+  byteSizeValue,
+  fileModeValue,
+  labelsValue,
+  oneOf,
+  stringValue,
+} from "./scalars.ts";
+
+const PROPAGATIONS = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
+/** Options of the short syntax that select the default, or apply only to Docker Desktop. */
+const NEUTRAL_OPTIONS = ["", "rw", "consistent", "cached", "delegated", "default"];
+
+const longMount = withRequired(
+  "target",
+  structOf({
+    type: oneOf("volume", "bind", "tmpfs", "image", "cluster", "npipe"),
+    source: stringValue,
+    target: stringValue,
+    read_only: booleanValue,
+    consistency: stringValue,
+    bind: structOf({
+      propagation: oneOf(...PROPAGATIONS),
+      create_host_path: booleanValue,
+      recursive: oneOf("enabled", "disabled", "writable", "readonly"),
+      selinux: ignored("SELinux labels of mounts are not changed; use chcon on the node"),
+    }),
+    volume: structOf({ nocopy: booleanValue, subpath: stringValue, labels: labelsValue }),
+    tmpfs: structOf({ size: byteSizeValue, mode: fileModeValue }),
+    image: refused("images cannot be mounted"),
+  }),
+);
+export type ComposeMount = ReaderResult<typeof longMount>;
+
+type TextValue = Extract<YamlValue, { readonly kind: "text" }>;
+interface Fields {
+  [key: string]: string | Fields;
+}
+
+/** Converts `[SOURCE:]TARGET[:OPTIONS]` to the fields of the long syntax. */
+function parseShortSyntax({ text, at }: TextValue, { dialect, diagnostics }: ReadContext): Fields {
+  const [source = "", target, options = "", ...more] = text.split(":");
+  if (source === "" || target === "" || more.length > 0)
+    throw createComposeError(at, `must be SOURCE:TARGET[:ro], not ${JSON.stringify(text)}`);
+  if (target === undefined) return { type: "volume", target: source };
+  const isBind = /^[./~]/.test(source);
+  const bind: Fields = isBind && dialect === "compose" ? { create_host_path: "true" } : {};
+  const fields: Fields = { type: isBind ? "bind" : "volume", source, target };
+  for (const option of options.split(",")) {
+    if (option === "ro") fields["read_only"] = "true";
+    else if (option === "nocopy") fields["volume"] = { nocopy: "true" };
+    else if (option === "z" || option === "Z") bind["selinux"] = option;
+    else if (PROPAGATIONS.includes(option)) bind["propagation"] = option;
+    else if (/^(read[-_]?only|r[o0]|r)$/i.test(option.trim()))
+      throw createComposeError(at, `unknown option ${JSON.stringify(option)}; did you mean "ro"?`);
+    else if (!NEUTRAL_OPTIONS.includes(option)) {
+      const advice = suggest(option, ["nocopy", ...PROPAGATIONS]);
+      diagnostics.warn(at, `ignoring the unknown option ${JSON.stringify(option)}${advice}`);
+    }
+  }
+  return Object.keys(bind).length === 0 ? fields : { ...fields, bind };
+}
+
+function toYamlValue(fields: string | Fields, origin: TextValue): YamlValue {
+  if (typeof fields === "string") return { ...origin, text: fields };
+  const entries = Object.entries(fields).map(
+    ([key, field]) => [key, toYamlValue(field, origin)] as const,
+  );
+  return { at: origin.at, kind: "map", entries: new Map(entries) };
+}
+
+/** Reads an item of a service's `volumes`, and makes the source of a bind mount absolute. */
+export const mountValue: Reader<ComposeMount> = (value, context) => {
+  const long = value.kind === "text" ? toYamlValue(parseShortSyntax(value, context), value) : value;
+  const mount = longMount(long, context);
+  const { type = "volume", source = "" } = mount;
+  if (!mount.target.startsWith("/"))
+    throw createComposeError(
+      locate(mount, "target"),
+      `the target ${JSON.stringify(mount.target)} must be an absolute path`,
+    );
+  const target = context.dialect === "stack" ? mount.target : posix.resolve("/", mount.target);
+  if (type !== "bind") return { ...mount, type, target };
+  if (source === "") throw createComposeError(value.at, "a bind mount requires a source");
+  return { ...mount, target, source: context.resolvePath(source) };
+};

@@ -1,0 +1,116 @@
+import { parseIpBytes } from "../../../lib/util/ip.ts";
+import { createComposeError, type Location } from "../diagnostics.ts";
+import { MAX_SERVICE_PORTS } from "../limits.ts";
+import type { YamlValue } from "../syntax/yaml.ts";
+import { getOrigins, withOrigins } from "./origins.ts";
+import {
+  ignored,
+  listOf,
+  type ReadContext,
+  type Reader,
+  structOf,
+  withRequired,
+} from "./readers.ts";
+import { oneOf, parseWith, stringValue } from "./scalars.ts";
+
+export interface ComposePort {
+  readonly target: number;
+  /** If absent, the cluster assigns a port. */
+  readonly published?: number;
+  readonly host_ip?: string;
+  readonly protocol: "tcp" | "udp" | "sctp";
+  readonly mode: "ingress" | "host";
+  readonly name?: string;
+}
+
+/** The first and last port of a range. */
+type PortRange = readonly [number, number];
+
+const portRange = parseWith((text): PortRange | undefined => {
+  if (text === "") return undefined;
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
+  if (first === undefined || Number(last) > 65_535 || Number(last) < Number(first))
+    throw new Error(`${JSON.stringify(text)} is not a port or a range of ports`);
+  return [Number(first), Number(last)];
+});
+
+const hostAddress = parseWith((text) => {
+  const address = text.replace(/^\[(.*)\]$/, "$1");
+  if (address === "") return undefined;
+  if (parseIpBytes(address) !== undefined) return address;
+  throw new Error(`${JSON.stringify(text)} is not an IP address; write [ADDRESS:]PUBLISHED:TARGET`);
+});
+
+const portRanges = withRequired(
+  "target",
+  structOf({
+    target: portRange,
+    published: portRange,
+    host_ip: hostAddress,
+    protocol: oneOf("tcp", "udp", "sctp"),
+    mode: oneOf("ingress", "host"),
+    name: stringValue,
+    app_protocol: ignored("ports are forwarded without regard to the application protocol"),
+  }),
+);
+
+/** Rewrites `[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]` or `KEY=VALUE,…` in the long syntax. */
+function toLongSyntax(value: YamlValue): YamlValue {
+  if (value.kind !== "text") return value;
+  const [mapping = "", protocol = ""] = value.text.split(/\/(.*)/s);
+  const [target, published, ...address] = mapping.split(":").reverse();
+  const fields = value.text.includes("=")
+    ? value.text.split(",").map((field) => field.split("="))
+    : Object.entries({ target, published, protocol, host_ip: address.reverse().join(":") });
+  const entries = fields
+    .filter(([, text = ""]) => text !== "")
+    .map(([key = "", text = ""]) => [key, { ...value, text }] as const);
+  return { at: value.at, kind: "map", entries: new Map(entries) };
+}
+
+/** Pairs each target port with its published port. */
+function pairPorts(
+  [target, lastTarget]: PortRange,
+  published: PortRange | undefined,
+  at: Location,
+  { dialect, diagnostics }: ReadContext,
+): readonly Pick<ComposePort, "target" | "published">[] {
+  const offsets = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
+  const targetCount = lastTarget - target + 1;
+  if (published === undefined)
+    return offsets(targetCount).map((offset) => ({ target: target + offset }));
+  const [first, last] = published;
+  const count = last - first + 1;
+  if (count === targetCount)
+    return offsets(count).map((offset) => ({ target: target + offset, published: first + offset }));
+  if (targetCount > 1) throw createComposeError(at, "the two port ranges differ in length");
+  if (dialect === "compose") {
+    diagnostics.warn(at, `only port ${first} is published, and it reaches all replicas`);
+    return [{ target, published: first }];
+  }
+  diagnostics.warn(at, "all ports of the range are published; docker compose would choose one");
+  return offsets(count).map((offset) => ({ target, published: first + offset }));
+}
+
+/** Reads a list of ports, and expands ranges. */
+export const portList: Reader<readonly ComposePort[]> = (list, context) => {
+  let total = 0;
+  const readItem: Reader<readonly ComposePort[]> = (value) => {
+    if (total > MAX_SERVICE_PORTS) return [];
+    const ranges = portRanges(toLongSyntax(value), context);
+    const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
+    const pairs = pairPorts(target, published, value.at, context);
+    total += pairs.length;
+    const common = {
+      protocol,
+      mode,
+      ...(host_ip === undefined ? {} : { host_ip }),
+      ...(name === undefined ? {} : { name }),
+    };
+    return pairs.map((pair) => withOrigins({ ...pair, ...common }, getOrigins(ranges)));
+  };
+  const ports = listOf(readItem)(list, context).flat();
+  if (total > MAX_SERVICE_PORTS)
+    throw createComposeError(list.at, `a service can have at most ${MAX_SERVICE_PORTS} ports`);
+  return ports;
+};

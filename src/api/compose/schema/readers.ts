@@ -1,0 +1,206 @@
+import { findClosestWord } from "../../../lib/util/closest-word.ts";
+import { ComposeError, createComposeError, type Diagnostics } from "../diagnostics.ts";
+import { toPlainValue, type YamlValue } from "../syntax/yaml.ts";
+import { getOrigins, type KeyOrigin, type UnsupportedValue, withOrigins } from "./origins.ts";
+
+/** Selects the program whose reading of a file applies: docker compose or docker stack. */
+export type Dialect = "compose" | "stack";
+
+export interface ReadContext {
+  readonly dialect: Dialect;
+  readonly diagnostics: Diagnostics;
+  /** Converts a path in the file to an absolute path. */
+  readonly resolvePath: (path: string) => string;
+}
+
+/** Decodes a value. Throws `ComposeError`, or records errors in the context and continues. */
+export type Reader<T> = (value: YamlValue, context: ReadContext) => T;
+export type ReaderResult<R> = R extends Reader<infer T> ? T : never;
+
+/** A key that is not applied in some dialects. */
+interface LimitedField<T> {
+  /** Decodes the key in the dialects that have no `limitation`. */
+  readonly read: Reader<T> | undefined;
+  readonly limitation: (dialect: Dialect) => Omit<UnsupportedValue, "value"> | undefined;
+}
+type Field = Reader<unknown> | LimitedField<unknown>;
+type FieldResult<F> = F extends LimitedField<infer T> ? T : ReaderResult<F>;
+type Struct<S> = { readonly [K in keyof S]?: FieldResult<S[K]> };
+
+/** Declares a key that has no effect, and is named in a warning. */
+export function ignored(reason: string): LimitedField<never> {
+  return { read: undefined, limitation: () => ({ action: "ignore", reason }) };
+}
+
+/** Declares a key that is an error, because running without it would be unsafe or pointless. */
+export function refused(reason: string): LimitedField<never> {
+  return { read: undefined, limitation: () => ({ action: "refuse", reason }) };
+}
+
+/** Declares a key that docker stack accepts and ignores. `field` applies to docker compose. */
+export function composeOnly<T>(field: Reader<T> | LimitedField<T>): LimitedField<T> {
+  const { read, limitation } = toLimitedField(field);
+  const reason = "docker stack does not apply it, unlike docker compose";
+  return {
+    read,
+    limitation: (dialect) =>
+      dialect === "stack" ? { action: "ignore", reason } : limitation(dialect),
+  };
+}
+
+function toLimitedField<T>(field: Reader<T> | LimitedField<T>): LimitedField<T> {
+  return typeof field === "function" ? { read: field, limitation: () => undefined } : field;
+}
+
+/** Returns `; did you mean "WORD"?`, or an empty string if no word is close to the input. */
+export function suggest(input: string, words: readonly string[]): string {
+  const word = findClosestWord(input, words);
+  return word === undefined ? "" : `; did you mean ${JSON.stringify(word)}?`;
+}
+
+export function describeKind({ kind }: YamlValue): string {
+  return { map: "a mapping", list: "a list", text: "a string", empty: "empty" }[kind];
+}
+
+export function listOf<T>(read: Reader<T>): Reader<readonly T[]> {
+  return (value, context) => {
+    if (value.kind === "empty") return [];
+    if (value.kind !== "list")
+      throw createComposeError(
+        value.at,
+        `must be a list, not ${describeKind(value)}${suggestList(value)}`,
+      );
+    return value.items
+      .filter((item) => item.tag !== "reset")
+      .map((item) => context.diagnostics.attempt(() => read(item, context)))
+      .filter((item) => item !== undefined);
+  };
+}
+
+function suggestList(value: YamlValue): string {
+  const [key, first] = value.kind === "map" ? ([...value.entries][0] ?? []) : [undefined, value];
+  if (first?.kind !== "text") return "";
+  // A link is SERVICE:ALIAS, whereas a mapping reads as ALIAS: SERVICE.
+  const pair = /\.links?$/.test(value.at.path) ? `${first.text}:${key}` : `${key}:${first.text}`;
+  const item = key === undefined ? first.text.replace(/^-/, "") : pair;
+  return `; did you mean ${JSON.stringify(`- ${item}`)} on the next line?`;
+}
+
+/** Returns a reader that accepts a list or a single item. */
+export function oneOrMany<T>(read: Reader<T>): Reader<readonly T[]> {
+  return shortOrLong((value, context) => [read(value, context)], listOf(read));
+}
+
+/** Returns a reader that uses the short syntax for strings and the long syntax otherwise. */
+export function shortOrLong<T>(short: Reader<T>, long: Reader<T>): Reader<T> {
+  return (value, context) => (value.kind === "text" ? short : long)(value, context);
+}
+
+/** Returns a reader for a struct whose short syntax is the value of `key`. */
+export function withShorthand<T>(key: string, read: Reader<T>): Reader<T> {
+  return shortOrLong(
+    (value, context) =>
+      read({ at: value.at, kind: "map", entries: new Map([[key, value]]) }, context),
+    read,
+  );
+}
+
+/** Returns a reader for a struct that must have the specified key. */
+export function withRequired<K extends string, T extends { readonly [P in K]?: unknown }>(
+  key: K,
+  read: Reader<T>,
+): Reader<T & { readonly [P in K]-?: NonNullable<T[P]> }> {
+  return (value, context) => {
+    const struct = read(value, context);
+    if (struct[key] !== undefined) return struct as T & { [P in K]-?: NonNullable<T[P]> };
+    // If the key is present but invalid, `read` has already reported that.
+    if (getOrigins(struct).keys.has(key)) throw new ComposeError([]);
+    throw createComposeError(value.at, `the key ${key} is required`);
+  };
+}
+
+function getEntries(value: YamlValue): ReadonlyMap<string, YamlValue> {
+  if (value.kind === "empty") return new Map();
+  if (value.kind === "map") return value.entries;
+  throw createComposeError(value.at, `must be a mapping, not ${describeKind(value)}`);
+}
+
+function getKeyOrigin({ at, tag }: YamlValue): KeyOrigin {
+  return tag === undefined ? { at } : { at, tag };
+}
+
+/** Returns a reader for a mapping with arbitrary keys. */
+export function mappingOf<T>(read: Reader<T>): Reader<Readonly<Record<string, T>>> {
+  return (value, context) => {
+    const entries = [...getEntries(value)];
+    const decoded = entries.flatMap(([key, entry]): [string, T][] => {
+      if (entry.tag === "reset") return [];
+      const item = context.diagnostics.attempt(() => read(entry, context));
+      return item === undefined ? [] : [[key, item]];
+    });
+    const keys = new Map(entries.map(([key, entry]) => [key, getKeyOrigin(entry)]));
+    return withOrigins(Object.fromEntries(decoded), { at: value.at, keys });
+  };
+}
+
+/**
+ * Returns a reader for a mapping that can also be written as a list. `split` converts an item to a
+ * key and an optional value.
+ */
+export function mappingOrList<T>(
+  read: Reader<T>,
+  split: (item: string) => readonly (string | undefined)[] = (item) => [item],
+): Reader<Readonly<Record<string, T>>> {
+  const readEntry: Reader<readonly [string, YamlValue]> = (item) => {
+    if (item.kind !== "text")
+      throw createComposeError(item.at, `must be a string, not ${describeKind(item)}`);
+    const [key = "", text] = split(item.text);
+    if (key === "") throw createComposeError(item.at, "the name is empty");
+    return [key, text === undefined ? { at: item.at, kind: "empty" } : { ...item, text }];
+  };
+  return (value, context) => {
+    if (value.kind === "text")
+      throw createComposeError(value.at, `must be a list or a mapping${suggestList(value)}`);
+    if (value.kind !== "list") return mappingOf(read)(value, context);
+    const entries = new Map(listOf(readEntry)(value, context));
+    return mappingOf(read)({ at: value.at, kind: "map", entries }, context);
+  };
+}
+
+/**
+ * Returns a reader for a mapping with known keys. It skips `x-` extensions and empty values. `hint`
+ * returns advice for an unknown key that resembles no known one.
+ */
+export function structOf<S extends Readonly<Record<string, Field>>>(
+  fields: S,
+  hint: (key: string) => string = () => "",
+): Reader<Struct<S>> {
+  const names = Object.keys(fields);
+  return (value, context) => {
+    const decoded: Record<string, unknown> = {};
+    const keys = new Map<string, KeyOrigin>();
+    for (const [key, entry] of getEntries(value)) {
+      if (key.startsWith("x-")) continue;
+      // The value of a misspelled key is checked too, so that one run reports both mistakes.
+      const name = Object.hasOwn(fields, key) ? key : findClosestWord(key, names);
+      if (name !== key) {
+        const advice = name === undefined ? hint(key) : suggest(key, names);
+        context.diagnostics.error(entry.at, `unknown key ${JSON.stringify(key)}${advice}`);
+      }
+      const field = name === undefined ? undefined : fields[name];
+      if (name === undefined || field === undefined) continue;
+      if (entry.kind === "empty" && entry.tag === undefined) continue;
+      keys.set(name, getKeyOrigin(entry));
+      if (entry.tag === "reset" || entry.kind === "empty") continue;
+      const { read, limitation } = toLimitedField(field);
+      const limit = limitation(context.dialect);
+      if (limit !== undefined)
+        keys.set(name, { at: entry.at, unsupported: { ...limit, value: toPlainValue(entry) } });
+      else {
+        const item = context.diagnostics.attempt(() => read?.(entry, context));
+        if (item !== undefined) decoded[name] = item;
+      }
+    }
+    return withOrigins(decoded, { at: value.at, keys }) as Struct<S>;
+  };
+}

@@ -1,0 +1,113 @@
+import { parseByteSize } from "../../../lib/util/byte-size.ts";
+import { DurationError, parseDuration } from "../../../lib/util/duration.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { splitShellWords } from "../../../lib/util/shell-words.ts";
+import { createComposeError } from "../diagnostics.ts";
+import {
+  describeKind,
+  listOf,
+  mappingOrList,
+  type ReadContext,
+  type Reader,
+  shortOrLong,
+  suggest,
+} from "./readers.ts";
+
+export const stringValue: Reader<string> = (value) => {
+  if (value.kind !== "text")
+    throw createComposeError(value.at, `must be a string, not ${describeKind(value)}`);
+  return value.text;
+};
+
+export const stringList = listOf(stringValue);
+
+/** Returns a reader that parses a string, and adds the source location to the parser's errors. */
+export function parseWith<T>(parse: (text: string, context: ReadContext) => T): Reader<T> {
+  return (value, context) => {
+    const text = stringValue(value, context);
+    try {
+      return parse(text, context);
+    } catch (error) {
+      throw createComposeError(value.at, getErrorMessage(error));
+    }
+  };
+}
+
+/** Returns a reader that accepts one of the specified words, ignoring case. */
+export function oneOf<W extends string>(...words: readonly W[]): Reader<W> {
+  return parseWith((text) => {
+    const word = words.find((each) => each === text.toLowerCase());
+    if (word !== undefined) return word;
+    throw new Error(
+      `${JSON.stringify(text)} is none of ${words.join(", ")}${suggest(text, words)}`,
+    );
+  });
+}
+
+export const integerValue = parseWith((text) => {
+  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(Number(text)))
+    throw new Error(`must be an integer, not ${JSON.stringify(text)}`);
+  return Number(text);
+});
+
+export const countValue: Reader<number> = (value, context) => {
+  const count = integerValue(value, context);
+  if (count < 0) throw createComposeError(value.at, "must not be negative");
+  return count;
+};
+
+export const decimalValue = parseWith((text) => {
+  if (text.trim() === "" || !Number.isFinite(Number(text)))
+    throw new Error(`must be a number, not ${JSON.stringify(text)}`);
+  return Number(text);
+});
+
+export const booleanValue = parseWith((text) => {
+  if (/^(true|t|yes|y|on|1)$/i.test(text)) return true;
+  if (/^(false|f|no|n|off|0)$/i.test(text)) return false;
+  throw new Error(`must be true or false, not ${JSON.stringify(text)}`);
+});
+
+/** Reads a duration as nanoseconds. Accepts days and weeks in addition to Go's units. */
+export const durationValue = parseWith((text) => {
+  const inHours = text
+    .replaceAll(" ", "")
+    .replace(/([\d.]{1,20})([dw])/g, (_, n, unit) => `${Number(n) * (unit === "d" ? 24 : 168)}h`);
+  try {
+    return Number(parseDuration(inHours));
+  } catch (error) {
+    if (!(error instanceof DurationError)) throw error;
+    throw new Error(`must be a duration such as 1m30s, not ${JSON.stringify(text)}`);
+  }
+});
+
+/** Reads a size as bytes. -1 means unlimited. */
+export const byteSizeValue = parseWith((text) => (text === "-1" ? -1 : parseByteSize(text)));
+
+/** Reads a file mode. `0440`, `0o440` and the string `"440"` are octal; the number 288 is not. */
+export const fileModeValue: Reader<number> = (value, context) => {
+  const text = stringValue(value, context);
+  const isQuoted = value.kind === "text" && value.isQuoted;
+  const octal = (isQuoted ? /^(?:0o)?([0-7]+)$/ : /^0o?([0-7]+)$/).exec(text)?.[1];
+  if (octal !== undefined) return Number.parseInt(octal, 8);
+  if (/^\d+$/.test(text)) return Number(text);
+  throw createComposeError(value.at, `must be a mode such as 0440, not ${JSON.stringify(text)}`);
+};
+
+/** Reads a path on the client's machine, and makes it absolute. */
+export const pathValue = parseWith((text, context) => context.resolvePath(text));
+
+/** Reads a command from a list of arguments, or from a string that is split using shell rules. */
+export const commandValue = shortOrLong(parseWith(splitShellWords), stringList);
+
+/** Reads a `NAME: value` mapping or a list of `NAME=value`. A bare name maps to null. */
+export const keyValuePairs = mappingOrList<string | null>(
+  (value, context) => (value.kind === "empty" ? null : stringValue(value, context)),
+  (item) => item.split(/=(.*)/s),
+);
+
+/** Like `keyValuePairs`, but a bare name maps to an empty string. */
+export const labelsValue = mappingOrList<string>(
+  (value, context) => (value.kind === "empty" ? "" : stringValue(value, context)),
+  (item) => item.split(/=(.*)/s),
+);

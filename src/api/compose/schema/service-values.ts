@@ -1,0 +1,74 @@
+// Readers for the service keys that have a syntax of their own.
+import { createComposeError } from "../diagnostics.ts";
+import {
+  listOf,
+  mappingOf,
+  oneOrMany,
+  type Reader,
+  structOf,
+  suggest,
+  withRequired,
+} from "./readers.ts";
+import { integerValue, parseWith, stringValue } from "./scalars.ts";
+
+/** Reads host entries as `HOST=ADDRESS`. A host can have several addresses. */
+export const extraHostsValue: Reader<readonly string[]> = (value, context) => {
+  const format = (host: string, address: string): string =>
+    `${host}=${address.replace(/^\[(.*)\]$/, "$1")}`;
+  if (value.kind === "map")
+    return Object.entries(mappingOf(oneOrMany(stringValue))(value, context)).flatMap(
+      ([host, addresses]) => addresses.map((address) => format(host, address)),
+    );
+  const item = parseWith((text) => {
+    const [host = "", address = ""] = text.split(text.includes("=") ? /=(.*)/s : /:(.*)/s);
+    if (host === "" || address === "")
+      throw new Error(`must be HOST=ADDRESS, not ${JSON.stringify(text)}`);
+    return format(host, address);
+  });
+  return listOf(item)(value, context);
+};
+
+const softAndHard = withRequired("soft", structOf({ soft: integerValue, hard: integerValue }));
+
+export const ulimitsValue = mappingOf((value, context) => {
+  const { soft, hard = soft } =
+    value.kind === "text" ? { soft: integerValue(value, context) } : softAndHard(value, context);
+  return { soft, hard };
+});
+
+export const restartValue = parseWith((text) => {
+  const words = ["no", "always", "unless-stopped", "on-failure"];
+  if (text === "false" || text === "none") return "no";
+  if (text === "" || words.includes(text) || /^on-failure:\d+$/.test(text)) return text;
+  throw new Error(`${JSON.stringify(text)} is none of ${words.join(", ")}${suggest(text, words)}`);
+});
+
+export const pullPolicyValue = parseWith((text) => {
+  const words = ["always", "never", "missing", "if_not_present", "build", "daily", "weekly"];
+  if (words.includes(text) || /^(refresh|every_(\d+[wdhms])+)$/.test(text)) return text;
+  throw new Error(`${JSON.stringify(text)} is none of ${words.join(", ")}${suggest(text, words)}`);
+});
+
+export interface ComposeDevice {
+  readonly source: string;
+  readonly target: string;
+  readonly permissions: string;
+}
+
+const longDevice = withRequired(
+  "source",
+  structOf({ source: stringValue, target: stringValue, permissions: stringValue }),
+);
+
+/** Reads `SOURCE[:TARGET][:PERMISSIONS]` or the long syntax. */
+export const deviceValue: Reader<ComposeDevice> = (value, context) => {
+  if (value.kind !== "text") {
+    const { source, target = source, permissions = "rwm" } = longDevice(value, context);
+    return { source, target, permissions };
+  }
+  const [, source, target = source, permissions = "rwm"] =
+    /^(\/[^:]*)(?::(\/[^:]*))?(?::([rwm]{1,3}))?$/.exec(value.text) ?? [];
+  if (source === undefined || target === undefined)
+    throw createComposeError(value.at, "must be /SOURCE[:/TARGET][:rwm]");
+  return { source, target, permissions };
+};

@@ -1,0 +1,103 @@
+import { createComposeError, type Diagnostics, type Location } from "../diagnostics.ts";
+import { MAX_INTERPOLATED_LENGTH, MAX_VARIABLE_DEPTH } from "../limits.ts";
+import type { YamlValue } from "./yaml.ts";
+
+/** Resolves variables, and receives the warnings and errors about them. */
+export interface VariableScope {
+  readonly lookup: (name: string, at: Location) => string | undefined;
+  readonly diagnostics: Diagnostics;
+}
+
+const NAME = /^[A-Za-z_]\w*/;
+const BRACED = /^([A-Za-z_]\w*)(?:(:?[-?+])(.*))?$/s;
+
+/**
+ * Expands `$NAME` and `${NAME}`. In braces, the operator `-` supplies a default, `?` fails if the
+ * variable is unset, and `+` substitutes a value if it is set. With a colon, an empty variable
+ * counts as unset. `$$` is a dollar sign, and so is a `$` that starts no variable. Throws
+ * `ComposeError`.
+ */
+export function interpolate(text: string, at: Location, scope: VariableScope, depth = 0): string {
+  if (depth > MAX_VARIABLE_DEPTH) throw createComposeError(at, "variables nest too deeply");
+  let result = "";
+  let rest = text;
+  for (let dollar = rest.indexOf("$"); dollar >= 0; dollar = rest.indexOf("$")) {
+    result += rest.slice(0, dollar);
+    rest = rest.slice(dollar + 1);
+    const name = NAME.exec(rest)?.[0];
+    if (name !== undefined) {
+      result += expandBraces(name, at, scope, depth);
+      rest = rest.slice(name.length);
+    } else if (rest.startsWith("{")) {
+      const end = findClosingBrace(rest);
+      result += expandBraces(end < 0 ? "" : rest.slice(1, end), at, scope, depth);
+      rest = rest.slice(end + 1);
+    } else {
+      result += "$";
+      if (rest.startsWith("$")) rest = rest.slice(1);
+    }
+    if (result.length > MAX_INTERPOLATED_LENGTH)
+      throw createComposeError(at, `the value exceeds ${MAX_INTERPOLATED_LENGTH} characters`);
+  }
+  return result + rest;
+}
+
+/** Returns the index of the brace that closes the first one, or of the last if none balances it. */
+function findClosingBrace(text: string): number {
+  let depth = 0;
+  for (let index = 0; index < text.length; index++) {
+    if (text[index] === "{") depth += 1;
+    else if (text[index] === "}" && --depth === 0) return index;
+  }
+  return text.lastIndexOf("}");
+}
+
+function expandBraces(body: string, at: Location, scope: VariableScope, depth: number): string {
+  const [, name, operator = "", operand = ""] = BRACED.exec(body) ?? [];
+  if (name === undefined)
+    throw createComposeError(
+      at,
+      `invalid variable; write \${NAME} or \${NAME:-default}, or $$ for a dollar sign`,
+    );
+  const value = scope.lookup(name, at);
+  const isSet = value !== undefined && (value !== "" || !operator.startsWith(":"));
+  const expandOperand = (): string => interpolate(operand, at, scope, depth + 1);
+  switch (operator.at(-1)) {
+    case "-":
+      return isSet ? value : expandOperand();
+    case "+":
+      return isSet ? expandOperand() : "";
+    case "?": {
+      if (isSet) return value;
+      const reason = operand === "" ? "" : `: ${expandOperand()}`;
+      throw createComposeError(at, `the variable ${name} is required${reason}`);
+    }
+    default:
+      if (value === undefined)
+        scope.diagnostics.warn(at, `the variable ${name} is not set, and expands to nothing`);
+      return value ?? "";
+  }
+}
+
+/**
+ * Interpolates every scalar of a document, and records the errors. Omits top-level `x-` extensions,
+ * whose variables are expanded where an alias refers to them.
+ */
+export function interpolateTree(value: YamlValue, scope: VariableScope): YamlValue {
+  switch (value.kind) {
+    case "map": {
+      const entries = [...value.entries]
+        .filter(([key]) => value.at.path !== "" || !key.startsWith("x-"))
+        .map(([key, entry]) => [key, interpolateTree(entry, scope)] as const);
+      return { ...value, entries: new Map(entries) };
+    }
+    case "list":
+      return { ...value, items: value.items.map((item) => interpolateTree(item, scope)) };
+    case "text": {
+      const text = scope.diagnostics.attempt(() => interpolate(value.text, value.at, scope));
+      return text === undefined ? { at: value.at, kind: "empty" } : { ...value, text };
+    }
+    case "empty":
+      return value;
+  }
+}

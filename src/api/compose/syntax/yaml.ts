@@ -1,0 +1,195 @@
+import {
+  type Alias,
+  type Document,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseAllDocuments,
+  Scalar,
+  visit,
+  type YAMLError,
+  type YAMLMap,
+} from "yaml";
+import { createComposeError, type Diagnostics, type Location } from "../diagnostics.ts";
+import { MAX_COMPOSE_VALUES } from "../limits.ts";
+
+/** Changes how a value is merged with the one from an earlier file. */
+export type MergeTag = "reset" | "override";
+
+/**
+ * A value in a Compose file. Scalars stay strings, because the key determines the type of a value
+ * such as `22:22` or `yes`.
+ */
+export type YamlValue = { readonly at: Location; readonly tag?: MergeTag } & (
+  | { readonly kind: "map"; readonly entries: ReadonlyMap<string, YamlValue> }
+  | { readonly kind: "list"; readonly items: readonly YamlValue[] }
+  | { readonly kind: "text"; readonly text: string; readonly isQuoted: boolean }
+  | { readonly kind: "empty" }
+);
+
+/** Unquoted scalars that YAML treats as null. */
+const NULLS = new Set(["", "~", "null", "Null", "NULL"]);
+/** Matches a line such as `build:.`, whose colon lacks the space that makes it a key. */
+const MISSING_SPACE = /^(\s*[A-Za-z_][\w-]*:)(\S.*)$/;
+/** Number of such lines that are repaired, each at the cost of parsing the file again. */
+const MAX_REPAIRS = 10;
+
+/**
+ * Parses the documents of a YAML or JSON file. Records the errors after which the rest of the file
+ * is still readable, and throws `ComposeError` for the others.
+ */
+export function parseYaml(file: string, text: string, diagnostics: Diagnostics): YamlValue[] {
+  try {
+    const { documents, lines } = parseWithRepairs(file, text, diagnostics);
+    const reader = new TreeReader(file, lines, diagnostics);
+    return documents.map((document) => reader.readDocument(document));
+  } catch (error) {
+    // The parser overflowed the call stack, or an alias refers to its own ancestor.
+    if (error instanceof RangeError)
+      throw createComposeError({ file, line: 1, path: "" }, "the file nests too deeply");
+    throw error;
+  }
+}
+
+function parseWithRepairs(
+  file: string,
+  text: string,
+  diagnostics: Diagnostics,
+): { readonly documents: readonly Document[]; readonly lines: LineCounter } {
+  const source = text.split("\n");
+  for (let repairs = 0; ; repairs++) {
+    const lines = new LineCounter();
+    const documents = parseAllDocuments(source.join("\n"), {
+      schema: "failsafe",
+      lineCounter: lines,
+      prettyErrors: false,
+      // The library's check is quadratic, and would reject a repeated `<<`.
+      uniqueKeys: false,
+    });
+    const [error] = documents.flatMap((document): readonly YAMLError[] => document.errors);
+    if (error === undefined) return { documents, lines };
+    if (error.code === "RESOURCE_EXHAUSTION") throw new RangeError(error.message);
+    const at = { file, line: lines.linePos(error.pos[0]).line, path: "" };
+    const [, key, value] = MISSING_SPACE.exec(source[at.line - 1] ?? "") ?? [];
+    if (key === undefined || repairs === MAX_REPAIRS) throw createComposeError(at, error.message);
+    source[at.line - 1] = `${key} ${value}`;
+    diagnostics.error(at, `missing space after the colon; did you mean "${key.trim()} ${value}"?`);
+  }
+}
+
+class TreeReader {
+  readonly #file: string;
+  readonly #lines: LineCounter;
+  readonly #diagnostics: Diagnostics;
+  readonly #aliasTargets = new Map<Alias, unknown>();
+  /** Remaining value budget. Aliases can expand a small file exponentially. */
+  #remaining = MAX_COMPOSE_VALUES;
+
+  constructor(file: string, lines: LineCounter, diagnostics: Diagnostics) {
+    this.#file = file;
+    this.#lines = lines;
+    this.#diagnostics = diagnostics;
+  }
+
+  readDocument(document: Document): YamlValue {
+    // Alias.resolve walks the whole document on every call, so resolve all aliases in one pass.
+    const anchors = new Map<string, unknown>();
+    visit(document, {
+      Node: (_key, node) => {
+        if (isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source));
+        else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      },
+    });
+    return this.#readValue(document.contents, "", 1);
+  }
+
+  #readValue(node: unknown, path: string, line: number): YamlValue {
+    const at = this.#locate(node, path, line);
+    if (--this.#remaining < 0)
+      throw createComposeError(at, `the file has more than ${MAX_COMPOSE_VALUES} values`);
+    if (isAlias(node)) {
+      const target = this.#aliasTargets.get(node);
+      if (target === undefined)
+        throw createComposeError(at, `no anchor &${node.source} is defined before this alias`);
+      return this.#readValue(target, path, at.line);
+    }
+    const common = { at, ...this.#readTag(node, at) };
+    if (isMap(node)) return { ...common, kind: "map", entries: this.#readEntries(node, at) };
+    if (isSeq(node)) {
+      const items = node.items.map((item, index) =>
+        this.#readValue(item, `${path}.${index}`, at.line),
+      );
+      return { ...common, kind: "list", items };
+    }
+    if (!isScalar(node)) return { ...common, kind: "empty" };
+    const text = String(node.value ?? "");
+    const isQuoted = node.type !== Scalar.PLAIN || node.tag === "tag:yaml.org,2002:str";
+    if (!isQuoted && NULLS.has(text)) return { ...common, kind: "empty" };
+    const isBoolean = !isQuoted && /^(True|TRUE|False|FALSE)$/.test(text);
+    return { ...common, kind: "text", text: isBoolean ? text.toLowerCase() : text, isQuoted };
+  }
+
+  #readTag(node: unknown, at: Location): { readonly tag?: MergeTag } {
+    const tag = isNode(node) ? node.tag : undefined;
+    if (tag === "!reset") return { tag: "reset" };
+    if (tag === "!override") return { tag: "override" };
+    if (tag !== undefined && /^!./.test(tag))
+      this.#diagnostics.warn(at, `the tag ${tag} is ignored; use !reset or !override`);
+    return {};
+  }
+
+  #readEntries(map: YAMLMap, at: Location): Map<string, YamlValue> {
+    const own = new Map<string, YamlValue>();
+    const merged = new Map<string, YamlValue>();
+    for (const { key, value } of map.items) {
+      const keyValue = this.#readValue(key, at.path, at.line);
+      if (keyValue.kind !== "text") throw createComposeError(keyValue.at, "a key must be a string");
+      const name = isScalar(key) ? String(key.value) : keyValue.text;
+      const { line } = keyValue.at;
+      if (name === "<<") {
+        for (const [other, entry] of listMergedEntries(this.#readValue(value, at.path, line)))
+          if (!merged.has(other)) merged.set(other, entry);
+        continue;
+      }
+      const entry = this.#readValue(value, at.path === "" ? name : `${at.path}.${name}`, line);
+      const entryAt = { ...entry.at, line };
+      const earlier = own.get(name);
+      if (earlier === undefined) own.set(name, { ...entry, at: entryAt });
+      else
+        this.#diagnostics.error(entryAt, `the key is already defined on line ${earlier.at.line}`);
+    }
+    return new Map([...merged, ...own]);
+  }
+
+  #locate(node: unknown, path: string, fallbackLine: number): Location {
+    const offset = isNode(node) ? node.range?.[0] : undefined;
+    const line = offset === undefined ? fallbackLine : this.#lines.linePos(offset).line;
+    return { file: this.#file, line, path };
+  }
+}
+
+/** Returns the entries that a `<<` key merges from a mapping or a list of mappings. */
+function listMergedEntries(value: YamlValue): readonly (readonly [string, YamlValue])[] {
+  if (value.kind === "map") return [...value.entries];
+  if (value.kind === "list") return value.items.flatMap(listMergedEntries);
+  throw createComposeError(value.at, "the value of << must be a mapping");
+}
+
+/** Converts a value to plain strings, arrays and objects. */
+export function toPlainValue(value: YamlValue): unknown {
+  switch (value.kind) {
+    case "map":
+      return Object.fromEntries([...value.entries].map(([key, each]) => [key, toPlainValue(each)]));
+    case "list":
+      return value.items.map(toPlainValue);
+    case "text":
+      return !value.isQuoted && /^(true|false)$/.test(value.text)
+        ? value.text === "true"
+        : value.text;
+    case "empty":
+      return null;
+  }
+}

@@ -1,0 +1,66 @@
+import { createHash } from "node:crypto";
+import type { Labels } from "../../../model/index.ts";
+import type { Diagnostics } from "../diagnostics.ts";
+import type { Project } from "../project/load.ts";
+import type { ComposeResource } from "../schema/file.ts";
+import type { ComposeService } from "../schema/service.ts";
+
+/** Label that holds the name of the stack or project that an object belongs to. */
+export const STACK_NAMESPACE_LABEL = "com.docker.stack.namespace";
+/** Service label that holds the image as the file names it. */
+export const STACK_IMAGE_LABEL = "com.docker.stack.image";
+/** Service label that holds the service's key in the file. */
+export const STACK_SERVICE_LABEL = "com.docker.stack.service";
+
+/** The longest name of a service or network, which must be a DNS label. */
+const MAX_NAME_LENGTH = 63;
+
+/** The input for translating one service. */
+export interface ServiceContext {
+  readonly project: Project;
+  /** The service's key in the file. */
+  readonly key: string;
+  readonly service: ComposeService;
+  readonly diagnostics: Diagnostics;
+}
+
+/** Returns a valid object name that is unique for the input, and equal to it if possible. */
+export function toObjectName(text: string, maxLength = MAX_NAME_LENGTH): string {
+  const valid = text.replace(/[^\w-]/g, "-");
+  if (valid === text && text.length <= maxLength && /[a-z0-9]$/i.test(text)) return text;
+  const hash = createHash("sha256").update(text).digest("hex").slice(0, 6);
+  return `${valid.slice(0, maxLength - hash.length - 1)}-${hash}`;
+}
+
+/** Returns a service's name in the cluster. */
+export function getServiceName({ name, dialect }: Project, key: string): string {
+  return dialect === "stack" ? `${name}_${key}` : toObjectName(`${name}_${key}`);
+}
+
+/** Reports whether a resource is managed outside the project. */
+export function isExternal({ external = false }: ComposeResource): boolean {
+  return external !== false;
+}
+
+/** Returns a resource's name. The project's name is its prefix, unless it is external or named. */
+export function getResourceName(project: Project, key: string, resource: ComposeResource): string {
+  const legacyName = typeof resource.external === "object" ? resource.external.name : undefined;
+  return resource.name || legacyName || (isExternal(resource) ? key : `${project.name}_${key}`);
+}
+
+export function withProjectLabel({ name }: Project, labels: Labels = {}): Labels {
+  return { ...Object.fromEntries(Object.entries(labels)), [STACK_NAMESPACE_LABEL]: name };
+}
+
+type Present<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
+
+/** Omits the fields that are undefined, false, or an empty string, list or object. */
+export function omitEmpty<const T extends object>(fields: T): Present<T> {
+  const isEmpty = (value: unknown): boolean =>
+    typeof value === "object" && value !== null
+      ? Object.keys(value).length === 0
+      : value === undefined || value === false || value === "";
+  return Object.fromEntries(
+    Object.entries(fields).filter(([, value]) => !isEmpty(value)),
+  ) as Present<T>;
+}

@@ -1,0 +1,78 @@
+// Translates secrets and configs.
+import { scrypt } from "node:crypto";
+import { promisify } from "node:util";
+import type { ContainerSpec, SecretSpec } from "../../../model/index.ts";
+import { createComposeError } from "../diagnostics.ts";
+import type { Project } from "../project/load.ts";
+import type { ComposeFileSource } from "../schema/file.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import { getResourceName, isExternal, omitEmpty, type ServiceContext, toObjectName, withProjectLabel } from "./context.ts";
+
+export type DataSection = "secrets" | "configs";
+/** The names of secrets and configs in the cluster, by their keys in the file. */
+export type DataNames = Readonly<Record<DataSection, ReadonlyMap<string, string>>>;
+
+const VERSION_BYTES = 5;
+/** Leaves room for the version in a name of 64 characters. */
+const MAX_BASE_NAME_LENGTH = 52;
+
+/**
+ * Builds a secret or config that the project manages. In the compose dialect its name ends in a
+ * hash of its contents, so that a change replaces the tasks that use it.
+ */
+export async function buildDataSpec(project: Project, section: DataSection, key: string): Promise<SecretSpec | undefined> {
+  const source = getEntry(project.document[section], key) ?? {};
+  if (isExternal(source)) return undefined;
+  const name = getResourceName(project, key, source);
+  const { driver, driver_opts: Options, template_driver: templating } = source;
+  if (driver !== undefined && section === "configs")
+    throw createComposeError(locate(source, "driver"), "not supported: only secrets have drivers");
+  const contents = {
+    ...(driver === undefined
+      ? { Data: Buffer.from(await readData(project, `${section}.${key}`, source)).toString("base64") }
+      : { Driver: { Name: driver, ...omitEmpty({ Options }) } }),
+    ...(templating ? { Templating: { Name: templating } } : {}),
+  };
+  const Name =
+    project.dialect === "stack"
+      ? name
+      : `${toObjectName(name, MAX_BASE_NAME_LENGTH)}-${await hashContents(name, contents)}`;
+  return { Name, Labels: withProjectLabel(project, source.labels), ...contents };
+}
+
+/** Uses a slow hash, because callers who cannot read a secret can still list its name. */
+async function hashContents(name: string, contents: object): Promise<string> {
+  const derive = promisify<string, string, number, Buffer>(scrypt);
+  return (await derive(JSON.stringify(contents), name, VERSION_BYTES)).toString("hex");
+}
+
+async function readData(project: Project, definition: string, source: ComposeFileSource): Promise<Uint8Array> {
+  const { file, content, environment } = source;
+  if ([file, content, environment].filter((each) => each !== undefined).length !== 1)
+    throw createComposeError(locate(source), "requires exactly one of file, content, environment and external");
+  if (file !== undefined) return project.files.readBytes(file, locate(source, "file"));
+  const at = locate(source, "environment");
+  const text = content ?? project.getScope(definition).lookup(environment ?? "", at);
+  if (text === undefined) throw createComposeError(at, `the variable ${environment} is not set`);
+  return Buffer.from(text);
+}
+
+/** Builds a container's references. The leader resolves their names to IDs. */
+export function buildDataReferences(
+  { project, service }: ServiceContext,
+  names: DataNames,
+): Pick<ContainerSpec, "Secrets" | "Configs"> {
+  const list = (section: DataSection) =>
+    (service[section] ?? [])
+      .map(({ source, target = source, uid = "0", gid = "0", mode = 0o444 }) => ({
+        name:
+          names[section].get(source) ??
+          getResourceName(project, source, getEntry(project.document[section], source) ?? {}),
+        File: { Name: target, UID: uid, GID: gid, Mode: mode },
+      }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return omitEmpty({
+    Secrets: list("secrets").map(({ name, File }) => ({ File, SecretID: "", SecretName: name })),
+    Configs: list("configs").map(({ name, File }) => ({ File, ConfigID: "", ConfigName: name })),
+  });
+}

@@ -1,0 +1,78 @@
+import type { Privileges, TaskSpec } from "../../../model/index.ts";
+import { createComposeError } from "../diagnostics.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import { omitEmpty, type ServiceContext } from "./context.ts";
+
+/** Runtimes that isolate no more than the default one, or whose images fail without them. */
+const ORDINARY_RUNTIME = /^(runc|crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
+const SELINUX_FIELDS = { user: "User", role: "Role", type: "Type", level: "Level" } as const;
+
+/** Translates `security_opt`. A stack applies only the options that restrict a container. */
+export async function buildPrivileges(context: ServiceContext): Promise<Privileges> {
+  const { project, service, diagnostics } = context;
+  const at = locate(service, "security_opt");
+  let privileges: Privileges = {};
+  for (const option of service.security_opt ?? []) {
+    const [name = "", value = ""] = option.split(/[:=](.*)/s);
+    const isRelaxing = value === "unconfined" || value === "disable";
+    if (isRelaxing && (project.dialect === "stack" || name === "systempaths"))
+      diagnostics.warn(at, `ignoring ${option}`);
+    else privileges = { ...privileges, ...(await parseSecurityOption(context, name, value, privileges)) };
+  }
+  return privileges;
+}
+
+async function parseSecurityOption(
+  { project, service }: ServiceContext,
+  name: string,
+  value: string,
+  { SELinuxContext }: Privileges,
+): Promise<Privileges> {
+  const at = locate(service, "security_opt");
+  if (name === "no-new-privileges" && /^(|true|false)$/.test(value))
+    return omitEmpty({ NoNewPrivileges: value !== "false" });
+  if (name === "apparmor" && value === "unconfined") return { AppArmor: { Mode: "disabled" } };
+  if (name === "apparmor" && value === "docker-default") return { AppArmor: { Mode: "default" } };
+  if (name === "seccomp" && value === "unconfined") return { Seccomp: { Mode: "unconfined" } };
+  if (name === "seccomp" && value === "builtin") return { Seccomp: { Mode: "default" } };
+  if (name === "seccomp") {
+    const profile = await project.files.readText(project.files.resolve(value, project.directory), at);
+    return { Seccomp: { Mode: "custom", Profile: Buffer.from(profile).toString("base64") } };
+  }
+  const [part = "", label = ""] = value.split(/:(.*)/s);
+  const field = getEntry(SELINUX_FIELDS, part);
+  if (name === "label" && (part === "disable" || field !== undefined)) {
+    const empty = { Disable: false, User: "", Role: "", Type: "", Level: "" };
+    const change = field === undefined ? { Disable: true } : { [field]: label };
+    return { SELinuxContext: { ...empty, ...SELinuxContext, ...change } };
+  }
+  throw createComposeError(
+    at,
+    `not supported: ${name}=${value}; use no-new-privileges, seccomp, label or apparmor=unconfined`,
+  );
+}
+
+/** Translates the keys that select namespaces and the runtime, and reports unsupported values. */
+export function buildNamespaceModes(context: ServiceContext): Pick<TaskSpec, "PidMode" | "IpcMode"> {
+  const { service, diagnostics } = context;
+  const check = (
+    key: "pid" | "ipc" | "cgroup" | "userns_mode" | "runtime",
+    applied: readonly string[],
+    ignorable?: RegExp,
+  ): void => {
+    const value = service[key] ?? "";
+    if (value === "" || applied.includes(value)) return;
+    const at = locate(service, key);
+    if (ignorable?.test(value)) diagnostics.warn(at, "ignored: the engine's default applies");
+    else diagnostics.error(at, `not supported: ${value}; remove the key to use the engine's default`);
+  };
+  check("pid", ["host"]);
+  check("ipc", ["host", "private"], /^shareable$/);
+  check("cgroup", [], /^host$/);
+  check("userns_mode", [], /^host$/);
+  check("runtime", [], ORDINARY_RUNTIME);
+  return omitEmpty({
+    PidMode: service.pid === "host" ? "host" : undefined,
+    IpcMode: service.ipc === "host" ? "host" : undefined,
+  });
+}

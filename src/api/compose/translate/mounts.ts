@@ -1,0 +1,125 @@
+import { parseByteSize } from "../../../lib/util/byte-size.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { Mount } from "../../../model/index.ts";
+import { createComposeError } from "../diagnostics.ts";
+import { removeReplacedItems } from "../project/merge.ts";
+import type { ComposeMount } from "../schema/mounts.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import { getResourceName, isExternal, omitEmpty, type ServiceContext, withProjectLabel } from "./context.ts";
+
+const DOCKER_SOCKET = "/var/run/docker.sock";
+/** Options that are applied, or that every tmpfs mount has. */
+const TMPFS_OPTIONS = ["ro", "exec", "size", "mode", "", "rw", "noexec", "nosuid", "nodev"];
+
+export function buildMounts(context: ServiceContext): Mount[] {
+  const { service } = context;
+  const socket = { Type: "bind", Source: DOCKER_SOCKET, Target: DOCKER_SOCKET };
+  return [
+    ...listMounts(context).map((mount) => buildMount(context, mount)),
+    ...(service.tmpfs ?? []).map((text) => buildTmpfsMount(context, text)),
+    ...(service.use_api_socket === true ? [socket] : []),
+  ];
+}
+
+/** Lists a service's mounts, including those that it takes over with `volumes_from`. */
+function listMounts(context: ServiceContext): readonly ComposeMount[] {
+  const { project, service } = context;
+  const { volumes = [], volumes_from: sources = [] } = service;
+  if (sources.length === 0) return volumes;
+  const inherited = sources.flatMap((source) => {
+    const [key = "", mode] = source.split(":");
+    const other = getEntry(project.document.services, key);
+    const mounts = other?.volumes ?? [];
+    if (mounts.length === 0 || other?.volumes_from || mounts.some((mount) => !mount.source))
+      throw createComposeError(
+        locate(service, "volumes_from"),
+        "not supported: only a service's own named volumes and bind mounts can be shared",
+      );
+    return mounts.map((mount) => (mode === "ro" ? { ...mount, read_only: true } : mount));
+  });
+  return removeReplacedItems("volumes", [...inherited, ...volumes], "compose");
+}
+
+function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
+  const { type = "volume", source = "", bind = {}, tmpfs = {} } = mount;
+  const common = {
+    Type: type,
+    Target: mount.target,
+    ...omitEmpty({ ReadOnly: mount.read_only, Consistency: mount.consistency }),
+  };
+  switch (type) {
+    case "bind": {
+      const BindOptions = omitEmpty({
+        Propagation: bind.propagation,
+        CreateMountpoint: bind.create_host_path === true && !isDockerSocket(source),
+        NonRecursive: bind.recursive === "disabled",
+        ReadOnlyNonRecursive: bind.recursive === "writable",
+        ReadOnlyForceRecursive: bind.recursive === "readonly",
+      });
+      return { ...common, Source: source, ...omitEmpty({ BindOptions }) };
+    }
+    case "tmpfs": {
+      const TmpfsOptions = omitEmpty({ SizeBytes: tmpfs.size, Mode: tmpfs.mode });
+      return { ...common, ...omitEmpty({ TmpfsOptions }) };
+    }
+    case "volume":
+      return { ...common, ...buildVolumeSource(context, mount) };
+    case "image":
+    case "cluster":
+    case "npipe":
+      throw createComposeError(locate(mount, "type"), "not supported: use the type volume, bind or tmpfs");
+  }
+}
+
+export function isDockerSocket(path: string | undefined): boolean {
+  return path === DOCKER_SOCKET || path === "/run/docker.sock";
+}
+
+function buildVolumeSource(
+  { project }: ServiceContext,
+  { source = "", volume = {} }: ComposeMount,
+): Pick<Mount, "Source" | "VolumeOptions"> {
+  const own = { NoCopy: volume.nocopy, Subpath: volume.subpath, Labels: volume.labels };
+  const definition = getEntry(project.document.volumes, source);
+  if (definition === undefined) return omitEmpty({ VolumeOptions: omitEmpty(own) });
+  const creation = {
+    Labels: withProjectLabel(project, { ...volume.labels, ...definition.labels }),
+    DriverConfig: omitEmpty({ Name: definition.driver, Options: definition.driver_opts }),
+  };
+  return omitEmpty({
+    Source: getResourceName(project, source, definition),
+    VolumeOptions: isExternal(definition) ? omitEmpty(own) : omitEmpty({ ...own, ...creation }),
+  });
+}
+
+/** Builds a tmpfs mount from `PATH[:OPTION,…]`. */
+function buildTmpfsMount({ service, diagnostics }: ServiceContext, text: string): Mount {
+  const at = locate(service, "tmpfs");
+  const [target = "", list = ""] = text.split(/:(.*)/s);
+  const options = new Map(
+    list.split(",").map((option) => [option.split("=")[0] ?? "", option.split("=")[1] ?? ""]),
+  );
+  for (const name of options.keys())
+    if (!TMPFS_OPTIONS.includes(name)) diagnostics.warn(at, `ignoring the option ${name} of ${target}`);
+  const [size, mode] = [options.get("size"), options.get("mode")];
+  if (mode !== undefined && !/^[0-7]+$/.test(mode))
+    throw createComposeError(at, `the mode must be octal, not ${JSON.stringify(mode)}`);
+  try {
+    const TmpfsOptions = omitEmpty({
+      SizeBytes: size === undefined ? undefined : parseByteSize(size),
+      Mode: mode === undefined ? undefined : Number.parseInt(mode, 8),
+      Options: options.has("exec") ? [["exec"]] : undefined,
+    });
+    const optional = omitEmpty({ ReadOnly: options.has("ro"), TmpfsOptions });
+    return { Type: "tmpfs", Target: target, ...optional };
+  } catch (error) {
+    throw createComposeError(at, getErrorMessage(error));
+  }
+}
+
+/** Reports whether a mount is a named volume whose data exists on only one node. */
+export function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
+  const { Name = "local", Options = {} } = VolumeOptions?.DriverConfig ?? {};
+  const isRemote = /^(nfs|cifs|smb|ceph|glusterfs)/.test(Options["type"] ?? "");
+  return Type === "volume" && Source !== "" && Name === "local" && !isRemote;
+}

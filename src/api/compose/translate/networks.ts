@@ -1,0 +1,91 @@
+import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/index.ts";
+import { createComposeError, type Diagnostics } from "../diagnostics.ts";
+import type { Project } from "../project/load.ts";
+import type { ComposeNetwork } from "../schema/file.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import { getResourceName, isExternal, omitEmpty, type ServiceContext, toObjectName, withProjectLabel } from "./context.ts";
+
+/** Networks that every engine has. They do not support aliases. */
+export const PREDEFINED_NETWORKS = ["host", "bridge"];
+/** Options of the bridge driver that restrict traffic, and that an overlay network would drop. */
+const RESTRICTING_OPTION = /\.(enable_icc|enable_ip_masquerade)=false$|\.host_binding_ipv4=(?!0\.)/;
+
+function getNetworkName(project: Project, key: string): string {
+  const definition = getEntry(project.document.networks, key) ?? {};
+  const name = getResourceName(project, key, definition);
+  const isGenerated = project.dialect === "compose" && name === `${project.name}_${key}`;
+  return isGenerated && !isExternal(definition) ? toObjectName(name) : name;
+}
+
+/** Returns the predefined network that `network_mode` selects, if it applies. */
+function getNetworkMode({ project, service, diagnostics }: ServiceContext): string | undefined {
+  const { network_mode: mode = "" } = service;
+  const at = locate(service, "network_mode");
+  if (mode === "" || mode === "default") return undefined;
+  if (mode === "none")
+    throw createComposeError(at, "not supported: use a network with internal: true instead");
+  if (project.dialect === "stack") {
+    diagnostics.warn(at, "ignored: docker stack does not apply it, unlike docker compose");
+    return undefined;
+  }
+  if (!PREDEFINED_NETWORKS.includes(mode))
+    throw createComposeError(at, "not supported: use host or bridge, or list networks instead");
+  if (Object.keys(service.networks ?? {}).length > 0)
+    throw createComposeError(at, "cannot be combined with networks");
+  return mode;
+}
+
+/** Returns the keys of a service's networks, or `default` if it specifies none. */
+export function getNetworkKeys(context: ServiceContext): readonly string[] {
+  if (getNetworkMode(context) !== undefined) return [];
+  const keys = Object.keys(context.service.networks ?? {});
+  return keys.length === 0 ? ["default"] : keys;
+}
+
+export function buildNetworkAttachments(context: ServiceContext): NetworkAttachmentConfig[] {
+  const { project, key, service } = context;
+  const mode = getNetworkMode(context);
+  if (mode !== undefined) return [{ Target: mode }];
+  const linkAliases = Object.values(project.allServices)
+    .flatMap(({ links = [] }) => links.map((link) => link.split(":")))
+    .flatMap(([target, alias]) => (target === key && alias !== undefined ? [alias] : []));
+  const names = [...linkAliases, ...(service.container_name ? [service.container_name] : []), key];
+  const attachments = getNetworkKeys(context).map((network) => {
+    const Target = getNetworkName(project, network);
+    const { aliases = [], driver_opts: DriverOpts } = getEntry(service.networks, network) ?? {};
+    const Aliases = PREDEFINED_NETWORKS.includes(Target) ? [] : [...aliases, ...new Set(names)];
+    return { Target, ...omitEmpty({ Aliases, DriverOpts }) };
+  });
+  return attachments.sort((a, b) => (a.Target < b.Target ? -1 : 1));
+}
+
+/** Builds a network. A bridge becomes an overlay, so that it connects tasks on different nodes. */
+export function buildNetworkSpec(project: Project, key: string, diagnostics: Diagnostics): NetworkSpec {
+  const network: ComposeNetwork = getEntry(project.document.networks, key) ?? {};
+  const { driver = "overlay", driver_opts: options = {}, ipam } = network;
+  if (network.enable_ipv4 === false)
+    diagnostics.error(locate(network, "enable_ipv4"), "not supported: every network has IPv4");
+  for (const [name, value] of Object.entries(options))
+    if (RESTRICTING_OPTION.test(`${name}=${value}`))
+      diagnostics.error(
+        locate(options, name),
+        "not supported: use internal: true, separate networks, or an address in ports",
+      );
+  const subnets = (ipam?.config ?? []).map(({ subnet = "", gateway, ip_range: range }) => ({
+    Subnet: subnet,
+    ...omitEmpty({ Gateway: gateway, IPRange: range }),
+  }));
+  return {
+    Name: getNetworkName(project, key),
+    Labels: withProjectLabel(project, network.labels),
+    Driver: driver === "bridge" ? "overlay" : driver,
+    Options: options,
+    Internal: network.internal ?? false,
+    Attachable: network.attachable ?? project.dialect === "compose",
+    Ingress: false,
+    EnableIPv6: network.enable_ipv6 ?? false,
+    ...omitEmpty({
+      IPAM: ipam && { Driver: ipam.driver ?? "default", Options: ipam.options ?? {}, Config: subnets },
+    }),
+  };
+}

@@ -1,0 +1,127 @@
+import type { NetworkSpec, SecretSpec, ServiceSpec } from "../../../model/index.ts";
+import { type Diagnostic, Diagnostics, type Location } from "../diagnostics.ts";
+import { sortByDependencies } from "../project/dependencies.ts";
+import type { Project } from "../project/load.ts";
+import { getEntry, locate } from "../schema/origins.ts";
+import type { ComposeService } from "../schema/service.ts";
+import { getResourceName, isExternal, type ServiceContext } from "./context.ts";
+import { buildDataSpec, type DataSection } from "./data.ts";
+import { buildNetworkSpec, getNetworkKeys, PREDEFINED_NETWORKS } from "./networks.ts";
+import { buildServiceSpec } from "./service.ts";
+
+/** An object of the workload model, and the location in the files that defines it. */
+export interface Translated<Spec> {
+  readonly spec: Spec;
+  readonly at: Location;
+}
+
+export interface TranslatedService extends Translated<ServiceSpec> {
+  readonly key: string;
+  readonly service: ComposeService;
+}
+
+/** A project in the workload model. It does not depend on the state of a cluster. */
+export interface Workload {
+  readonly project: Project;
+  /** Each service comes after those that it depends on. */
+  readonly services: readonly TranslatedService[];
+  readonly networks: readonly Translated<NetworkSpec>[];
+  readonly secrets: readonly Translated<SecretSpec>[];
+  readonly configs: readonly Translated<SecretSpec>[];
+  /** Networks that must already exist. */
+  readonly externalNetworks: readonly { readonly name: string; readonly at: Location }[];
+  /** Includes the project's warnings. */
+  readonly warnings: readonly Diagnostic[];
+}
+
+export interface TranslateOptions {
+  /** The services to translate, together with their dependencies. Defaults to all. */
+  readonly services?: readonly string[];
+  readonly skipsDependencies?: boolean;
+  /** Numbers of replicas that override those in the files. */
+  readonly scale?: ReadonlyMap<string, number>;
+  /** Leaves out secrets and configs, whose files need not exist for validation. */
+  readonly skipsData?: boolean;
+}
+
+/** Translates a project. Rejects with a `ComposeError` that lists all errors. */
+export async function translateProject(project: Project, options: TranslateOptions = {}): Promise<Workload> {
+  const diagnostics = new Diagnostics();
+  for (const warning of project.warnings) diagnostics.add(warning);
+  const contexts = selectServices(project, options, diagnostics);
+  const translateSection = (section: DataSection) =>
+    translateData(project, section, options.skipsData ? [] : contexts, diagnostics);
+  const secrets = await translateSection("secrets");
+  const configs = await translateSection("configs");
+  const toNames = (all: typeof secrets) => new Map([...all].map(([key, { spec }]) => [key, spec.Name]));
+  const names = { secrets: toNames(secrets), configs: toNames(configs) };
+  const services: TranslatedService[] = [];
+  for (const context of contexts) {
+    const { key, service } = context;
+    try {
+      const spec = await buildServiceSpec(context, names, options.scale?.get(key));
+      services.push({ key, service, spec, at: locate(service) });
+    } catch (error) {
+      diagnostics.record(error);
+    }
+  }
+  const networks = translateNetworks(project, contexts, diagnostics);
+  diagnostics.throwIfErrors();
+  return {
+    project,
+    services,
+    ...networks,
+    secrets: [...secrets.values()],
+    configs: [...configs.values()],
+    warnings: diagnostics.list(),
+  };
+}
+
+function selectServices(
+  project: Project,
+  { services: named = [], skipsDependencies = false }: TranslateOptions,
+  diagnostics: Diagnostics,
+): ServiceContext[] {
+  const all = project.document.services ?? {};
+  const roots = named.length === 0 ? Object.keys(all).sort() : named;
+  return sortByDependencies(all, roots, project.dialect, diagnostics)
+    .filter((key) => !skipsDependencies || roots.includes(key))
+    .map((key) => ({ project, key, service: getEntry(all, key) ?? {}, diagnostics }));
+}
+
+/** Translates the secrets or configs that the services use. A stack creates unused ones too. */
+async function translateData(
+  project: Project,
+  section: DataSection,
+  contexts: readonly ServiceContext[],
+  diagnostics: Diagnostics,
+): Promise<Map<string, Translated<SecretSpec>>> {
+  const used = new Set(contexts.flatMap(({ service }) => (service[section] ?? []).map(({ source }) => source)));
+  const createsAll = project.dialect === "stack" && contexts.length > 0;
+  const translated = new Map<string, Translated<SecretSpec>>();
+  for (const [key, definition] of Object.entries(project.document[section] ?? {})) {
+    if (!used.has(key) && !createsAll) continue;
+    const spec = await buildDataSpec(project, section, key).catch((error) => diagnostics.record(error));
+    if (spec !== undefined) translated.set(key, { spec, at: locate(definition) });
+  }
+  return translated;
+}
+
+function translateNetworks(
+  project: Project,
+  contexts: readonly ServiceContext[],
+  diagnostics: Diagnostics,
+): Pick<Workload, "networks" | "externalNetworks"> {
+  const keys = contexts.flatMap((context) => diagnostics.attempt(() => getNetworkKeys(context)) ?? []);
+  const networks = new Map<string, Translated<NetworkSpec>>();
+  const externalNetworks: Workload["externalNetworks"][number][] = [];
+  for (const key of [...new Set(keys)].sort()) {
+    const definition = getEntry(project.document.networks, key);
+    const at = locate(definition ?? project.document);
+    const name = getResourceName(project, key, definition ?? {});
+    if (PREDEFINED_NETWORKS.includes(name)) continue;
+    if (isExternal(definition ?? {})) externalNetworks.push({ name, at });
+    else networks.set(name, { spec: buildNetworkSpec(project, key, diagnostics), at });
+  }
+  return { networks: [...networks.values()], externalNetworks };
+}

@@ -1,0 +1,107 @@
+import type { PortConfig, ServiceDependency, ServiceSpec, TaskSpec } from "../../../model/index.ts";
+import { listDependencies } from "../project/dependencies.ts";
+import { getEntry } from "../schema/origins.ts";
+import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
+import { getServiceName, omitEmpty, type ServiceContext, STACK_IMAGE_LABEL, STACK_SERVICE_LABEL, withProjectLabel } from "./context.ts";
+import type { DataNames } from "./data.ts";
+import { buildNamespaceModes } from "./isolation.ts";
+import { isDockerSocket, isLocalVolume } from "./mounts.ts";
+import { buildNetworkAttachments } from "./networks.ts";
+import { buildMode, buildResources, buildRestartPolicy, buildUpdateConfig } from "./policies.ts";
+
+const CONDITIONS = {
+  service_started: "started",
+  service_healthy: "ready",
+  service_completed_successfully: "completed",
+} as const;
+
+/** Translates a service. `scale` overrides its number of replicas. Rejects with `ComposeError`. */
+export async function buildServiceSpec(context: ServiceContext, names: DataNames, scale: number | undefined): Promise<ServiceSpec> {
+  const { project, key, service } = context;
+  const { deploy = {} } = service;
+  const isCompose = project.dialect === "compose";
+  const task = await buildTaskSpec(context, names);
+  const ports = buildPorts(context);
+  const Mode = buildMode(context, scale);
+  const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
+  const order = isCompose && !isJob && canOverlap(task, ports) ? "start-first" : "stop-first";
+  return {
+    Name: getServiceName(project, key),
+    Labels: {
+      ...withProjectLabel(project, deploy.labels),
+      [STACK_IMAGE_LABEL]: getImageName(project, key, service),
+      ...(isCompose ? { [STACK_SERVICE_LABEL]: key } : {}),
+    },
+    TaskTemplate: task,
+    Mode,
+    EndpointSpec: omitEmpty({ Mode: deploy.endpoint_mode, Ports: ports }),
+    ...omitEmpty({
+      UpdateConfig: buildUpdateConfig(deploy.update_config, order),
+      RollbackConfig: buildUpdateConfig(deploy.rollback_config, order),
+      DependsOn: buildDependencies(context),
+    }),
+  };
+}
+
+async function buildTaskSpec(context: ServiceContext, names: DataNames): Promise<TaskSpec> {
+  const { logging, deploy: { placement = {} } = {} } = context.service;
+  const container = await buildContainerSpec(context, names);
+  const initContainers = buildInitContainers(context, container);
+  return {
+    ContainerSpec: initContainers.length === 0 ? container : { ...container, Name: "main" },
+    ...omitEmpty({
+      InitContainers: initContainers,
+      Resources: buildResources(context),
+      RestartPolicy: buildRestartPolicy(context),
+      LogDriver: logging && omitEmpty({ Name: logging.driver, Options: logging.options }),
+    }),
+    Placement: omitEmpty({
+      Constraints: placement.constraints,
+      Preferences: placement.preferences?.map(({ spread = "" }) => ({ Spread: { SpreadDescriptor: spread } })),
+      MaxReplicas: placement.max_replicas_per_node,
+    }),
+    Networks: buildNetworkAttachments(context),
+    ...buildNamespaceModes(context),
+    ForceUpdate: 0,
+  };
+}
+
+function buildPorts({ service }: ServiceContext): PortConfig[] {
+  return (service.ports ?? [])
+    .toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0))
+    .map(({ name, target, published, protocol, mode, host_ip: address }) => ({
+      Protocol: protocol,
+      TargetPort: target,
+      PublishMode: mode,
+      ...omitEmpty({ Name: name, PublishedPort: published, HostIp: address === "0.0.0.0" ? undefined : address }),
+    }));
+}
+
+function buildDependencies({ project, service }: ServiceContext): ServiceDependency[] {
+  return listDependencies(service, project.dialect)
+    .filter(({ key }) => getEntry(project.document.services, key) !== undefined)
+    .map(({ key, condition, isRequired }) => ({
+      Service: getServiceName(project, key),
+      Condition: CONDITIONS[condition],
+      ...omitEmpty({ Optional: !isRequired }),
+    }));
+}
+
+/**
+ * Reports whether a task can start before its predecessor stops: both must not write the same data,
+ * nor compete for a port, a device or a place on a node.
+ */
+function canOverlap(task: TaskSpec, ports: readonly PortConfig[]): boolean {
+  const { Mounts = [], Devices = [] } = task.ContainerSpec ?? {};
+  const writesData = Mounts.some(
+    (mount) => isLocalVolume(mount) || (mount.Source && !mount.ReadOnly && !isDockerSocket(mount.Source)),
+  );
+  return !(
+    writesData ||
+    Devices.length > 0 ||
+    ports.some(({ PublishMode }) => PublishMode === "host") ||
+    task.Networks?.some(({ Target }) => Target === "host") ||
+    task.Placement?.MaxReplicas ||
+    task.Resources?.Reservations?.GenericResources
+  );
+}

@@ -1,4 +1,5 @@
 import { aclCommandGroup } from "./consul/acl/commands.ts";
+import { composeCommandGroup } from "./docker/compose/group.ts";
 import {
   configCommandGroup,
   networkCommandGroup,
@@ -223,6 +224,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       async () => (await import("./consul/agent.ts")).agentCommand,
     ),
     catalog,
+    compose: composeCommandGroup,
     config,
     connect: unimplementedCommand("Works with Connect"),
     debug: leafCommand(

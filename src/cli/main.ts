@@ -76,7 +76,7 @@ async function dispatch(
     return 1;
   }
   if (found.kind === "command") return runLeaf(found, args, terminal);
-  const [next = "", ...rest] = args;
+  const [next = "", ...rest] = found.normalizeArgs?.(args) ?? args;
   const inner = Object.hasOwn(found.commands, next) ? found.commands[next] : undefined;
   if (inner !== undefined) return dispatch(next, inner, rest, terminal);
   const help = formatGroupHelp(found);

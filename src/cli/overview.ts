@@ -6,6 +6,7 @@ import { formatCommandList } from "./usage.ts";
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Run a cluster": ["agent", "init", "swarm", "node", "members", "join", "leave", "force-leave"],
   "Deploy and run workloads": [
+    "compose",
     "service",
     "stack",
     "kubeconfig",

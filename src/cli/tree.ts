@@ -16,6 +16,8 @@ export interface CommandGroup {
   readonly synopsis: string;
   readonly usage: string;
   readonly help: string;
+  /** Rewrites the arguments so that the name of the subcommand comes first. */
+  readonly normalizeArgs?: (args: readonly string[]) => readonly string[];
   readonly commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>>;
 }
 

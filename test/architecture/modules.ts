@@ -86,6 +86,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "agent/watch/core": [],
   "api/callers": ["lib/platform", "model"],
   "api/client": ["lib/platform/dial", "lib/platform"],
+  "api/compose": ["model"],
   "api/consul": [
     "api/docker/swarm",
     "lib/platform",
@@ -160,6 +161,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "agent/watch",
   ],
   cli: [
+    "api/compose",
     "lib/hcl",
     "lib/platform",
     "model",

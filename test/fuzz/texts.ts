@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
-import { parseComposeDocument } from "../../src/cli/docker/compose/document.ts";
-import { mergeComposeValues } from "../../src/cli/docker/compose/merge.ts";
-import { composeFileSchema } from "../../src/cli/docker/compose/schema.ts";
+import { ComposeError, Diagnostics } from "../../src/api/compose/diagnostics.ts";
+import { createScope } from "../../src/api/compose/project/environment.ts";
+import { mergeMappings } from "../../src/api/compose/project/merge.ts";
+import { composeFileSchema } from "../../src/api/compose/schema/file.ts";
+import { parseEnvFile } from "../../src/api/compose/syntax/env-file.ts";
+import { interpolateTree } from "../../src/api/compose/syntax/interpolate.ts";
+import { parseYaml } from "../../src/api/compose/syntax/yaml.ts";
 import { parseHcl } from "../../src/lib/hcl/index.ts";
-import { BadRequestError, KvorumError } from "../../src/lib/util/errors.ts";
+import { KvorumError } from "../../src/lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../src/lib/util/json-parse.ts";
 import { parseRules } from "../../src/model/acl/index.ts";
@@ -154,12 +158,25 @@ const compose: FuzzTarget = {
   name: "compose",
   samples: [COMPOSE, '{"services": {"a": {"image": "x", "command": "sh -c \\"a b\\""}}}'],
   check(input) {
-    const read = tryParse(
-      () => composeFileSchema(parseComposeDocument("file", input.toString("utf8"), { TAG: "2" })),
-      BadRequestError,
-    );
-    if (read !== undefined) tryParse(() => mergeComposeValues(read, read), BadRequestError);
+    const diagnostics = new Diagnostics();
+    const scope = createScope({ TAG: "2" }, diagnostics);
+    const context = { dialect: "compose", diagnostics, resolvePath: String } as const;
+    tryParse(() => {
+      for (const tree of parseYaml("file", input.toString("utf8"), diagnostics)) {
+        const document = composeFileSchema(interpolateTree(tree, scope), context);
+        mergeMappings(document, document, "compose");
+      }
+    }, ComposeError);
   },
 };
 
-export const TEXTS: readonly FuzzTarget[] = [json, hcl, rules, filters, compose];
+const envFile: FuzzTarget = {
+  name: "env-file",
+  samples: [`# note\nexport A="x\\n\${B:-\${C}}" # note\nB='$y\nz'\nC: $A\nD\n`],
+  check(input) {
+    const scope = createScope({}, new Diagnostics());
+    tryParse(() => parseEnvFile("file", input.toString("utf8"), scope), ComposeError);
+  },
+};
+
+export const TEXTS: readonly FuzzTarget[] = [json, hcl, rules, filters, compose, envFile];

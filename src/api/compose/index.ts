@@ -14,6 +14,7 @@ export {
   type ResolvedImage,
 } from "./plan.ts";
 export { formatProject } from "./print.ts";
+export { formatUninterpolated } from "./print-uninterpolated.ts";
 export type { ProjectOptions } from "./project/discover.ts";
 export { type ComposeHost, createMemoryHost, STDIN_PATH } from "./project/files.ts";
 export { findProjectName, loadComposeProject, type Project } from "./project/load.ts";

@@ -90,8 +90,12 @@ export class EngineApi {
   }
 
   /** Returns the response stream regardless of its status. The caller must consume it. */
-  open(path: string, query: Readonly<Record<string, string | number>>): Promise<IncomingMessage> {
-    return this.client.open("GET", this.#root + path, { query });
+  open(
+    path: string,
+    query: Readonly<Record<string, string | number>>,
+    signal?: AbortSignal,
+  ): Promise<IncomingMessage> {
+    return this.client.open("GET", this.#root + path, { query, ...(signal && { signal }) });
   }
 
   async object(path: string, options?: EngineRequestOptions): Promise<JsonObject> {

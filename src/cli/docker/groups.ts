@@ -256,6 +256,7 @@ export const stackCommandGroup: CommandGroup = {
     ),
     rm: stackRm,
     remove: alias(stackRm),
+    down: alias(stackRm),
     services: leafCommand(
       "List the services in the stack",
       async () => (await import("./stack.ts")).stackServices,

@@ -37,24 +37,27 @@ export async function buildRegistryAuthHeaders(
 ): Promise<Readonly<Record<string, string>>> {
   if (!flags.bool(REGISTRY_AUTH_FLAG.name)) return {};
   const image = getStringAt(service, "TaskTemplate.ContainerSpec.Image");
+  const auth = await findRegistryAuth(image, terminal.env);
+  if (auth !== undefined) return { "x-registry-auth": auth };
+  const file = getDockerConfigPath(terminal.env);
+  terminal.error(`No login for ${getRegistry(image)} in ${file}: nodes pull ${image} without one`);
+  return {};
+}
+
+/** Returns the `docker login` credentials for an image, in the format of `X-Registry-Auth`. */
+export async function findRegistryAuth(
+  image: string,
+  env: Environment,
+): Promise<string | undefined> {
   const registry = getRegistry(image);
-  const { env } = terminal;
-  const file = join(
-    env["DOCKER_CONFIG"] || join(env["HOME"] || homedir(), ".docker"),
-    "config.json",
-  );
-  const login = findCredentials(await readDockerConfig(file), registry, env);
-  if (login === undefined) {
-    terminal.error(`No login for ${registry} in ${file}: nodes pull ${image} without one`);
-    return {};
-  }
+  const login = findCredentials(await readDockerConfig(getDockerConfigPath(env)), registry, env);
+  if (login === undefined) return undefined;
   const text = writeJson({ ...login, serveraddress: registry });
-  return {
-    "x-registry-auth": Buffer.from(text)
-      .toString("base64")
-      .replaceAll("+", "-")
-      .replaceAll("/", "_"),
-  };
+  return Buffer.from(text).toString("base64").replaceAll("+", "-").replaceAll("/", "_");
+}
+
+function getDockerConfigPath(env: Environment): string {
+  return join(env["DOCKER_CONFIG"] || join(env["HOME"] || homedir(), ".docker"), "config.json");
 }
 
 /**

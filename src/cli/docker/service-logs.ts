@@ -7,10 +7,10 @@ import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
  * Matches the node, service and task IDs that prefix a log line. They are displayed as
  * `web.1.2ca6a8ee4a29@node-1`.
  */
-const LOG_PREFIX =
+export const LOG_PREFIX =
   /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
 const STDERR_STREAM = 2;
-const SYSTEM_ERROR_STREAM = 3;
+export const SYSTEM_ERROR_STREAM = 3;
 
 export const serviceLogs: DockerCommand = {
   usage: "service logs [OPTIONS] SERVICE|TASK",

@@ -1,3 +1,4 @@
+import { pause } from "../../api/client/index.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
@@ -9,6 +10,8 @@ import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 /** Label that holds the name of the stack that a resource belongs to. */
 const NAMESPACE = "com.docker.stack.namespace";
+
+const POLL_INTERVAL_MS = 200;
 
 const buildStackFilter = (stack: string): { readonly label: readonly string[] } => ({
   label: [`${NAMESPACE}=${stack}`],
@@ -88,7 +91,14 @@ export const stackPs: DockerCommand = {
 export const stackRemove: DockerCommand = {
   usage: "stack rm [OPTIONS] STACK [STACK...]",
   help: "Remove one or more stacks",
-  flags: [],
+  flags: [
+    {
+      name: "detach",
+      short: "d",
+      kind: "bool",
+      help: "Do not wait for the tasks to stop (default true)",
+    },
+  ],
   minArgs: 1,
   async run(call) {
     const failed: string[] = [];
@@ -101,6 +111,7 @@ export const stackRemove: DockerCommand = {
         call.terminal.error(`Nothing found in stack: ${stack}`);
         continue;
       }
+      const tasks = !call.flags.bool("detach", true) ? await listTaskIds(call, all.service) : [];
       // Remove services first, because resources cannot be removed while they are in use.
       for (const [kind, rows] of Object.entries(all)) {
         for (const row of [...rows].sort((a, b) => compareNaturally(getName(a), getName(b)))) {
@@ -115,12 +126,32 @@ export const stackRemove: DockerCommand = {
           }
         }
       }
+      if (!failed.includes(stack)) await waitForTaskRemoval(call, tasks);
     }
     for (const stack of failed)
       call.terminal.error(`Failed to remove some resources from stack: ${stack}`);
     return failed.length === 0 ? 0 : 1;
   },
 };
+
+async function listTaskIds(
+  { api }: DockerCommandContext,
+  services: readonly JsonObject[],
+): Promise<readonly string[]> {
+  if (services.length === 0) return [];
+  const filters = { service: services.map((service) => getStringAt(service, "ID")) };
+  return (await api.list("/tasks", { filters })).map((task) => getStringAt(task, "ID"));
+}
+
+async function waitForTaskRemoval(
+  { api }: DockerCommandContext,
+  ids: readonly string[],
+): Promise<void> {
+  const isActive = (task: JsonObject): boolean =>
+    ids.includes(getStringAt(task, "ID")) &&
+    ["starting", "running"].includes(getStringAt(task, "Status.State"));
+  while (ids.length > 0 && (await api.list("/tasks")).some(isActive)) await pause(POLL_INTERVAL_MS);
+}
 
 async function listOtherResources(
   { api }: DockerCommandContext,

@@ -189,7 +189,11 @@ function describeSelf(
       Height: coordinate?.height ?? 0.00001,
     },
     Member: member === undefined ? null : memberJson(member),
-    Stats: buildAgentStats(agent, runtime),
+    Stats: {
+      ...buildAgentStats(agent, runtime),
+      // The CLI builds images and resolves tags with the same engine.
+      ...(config.engine.host === "" ? {} : { engine: { address: config.engine.host } }),
+    },
     Meta: { ...config.nodeMeta, "consul-network-segment": "" },
   };
 }

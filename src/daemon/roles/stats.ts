@@ -9,7 +9,7 @@ import { consulVersion } from "./version.ts";
 export function buildAgentStats(
   agent: RunningNode | RunningClient,
   runtime: Readonly<Record<string, string>> = {},
-): JsonValue {
+): Readonly<Record<string, JsonValue>> {
   return {
     agent: getLocalStats(agent),
     build: { prerelease: "", revision: "", version: consulVersion },

@@ -25,17 +25,6 @@ async function renderConfig(
   return out;
 }
 
-async function getConfigError(
-  text: string,
-  env: Readonly<Record<string, string>> = {},
-): Promise<string> {
-  const { code, err } = await kvorum(["stack", "config", "-c", writeFixture("bad.yml", text)], {
-    env,
-  });
-  assert.equal(code, 1);
-  return err.trim().replace(`${directory}/`, "");
-}
-
 const app = (...lines: readonly string[]): string =>
   `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
 
@@ -101,89 +90,58 @@ describe("a compose file", () => {
     );
   });
 
-  it("reports errors with the file, line and key", async () => {
-    for (const [text, expected] of [
-      ["just words\n", "bad.yml:1: a compose file is a mapping with services in it"],
-      [`${app()}  other:\n   - x\n`, "bad.yml:4: services.other: must be a mapping, not a list"],
-      [
-        app("environmet: [A=1]"),
-        'bad.yml:4: services.app.environmet: unknown key "environmet"; did you mean "environment"?',
-      ],
-      [
-        app("deploy:", "  replicas: two"),
-        'bad.yml:5: services.app.deploy.replicas: must be an integer, not "two"',
-      ],
-      [
-        app("stop_grace_period: soon"),
-        'bad.yml:4: services.app.stop_grace_period: must be a duration such as 1m30s, not "soon"',
-      ],
-      [
-        app("mem_limit: 1g"),
-        "bad.yml:4: services.app.mem_limit: not supported in a stack: set limits with deploy.resources",
-      ],
-      [
-        app("hostname: $" + "{HOST:?name the host}"),
-        "bad.yml:4: services.app.hostname: the variable HOST is needed: name the host",
-      ],
-      [
-        `version: "2.4"\n${app()}`,
-        "bad.yml:1: version: stacks require Compose file version 3, not 2.4",
-      ],
-    ] as const) {
-      assert.equal(await getConfigError(text), expected);
-    }
-    assert.equal(
-      await getConfigError(`${"- ".repeat(20_000)}x`),
-      "bad.yml:1: the file nests too deeply",
-    );
-    assert.match(
-      await getConfigError(app("command: 'open")),
-      /^bad\.yml:\d: Missing closing 'quote/,
-    );
+  it("keeps variables with --skip-interpolation", async () => {
+    const file = writeFixture("raw.yml", app("ports: [$PORT:80]"));
+    const { out } = await kvorum(["stack", "config", "--skip-interpolation", "-c", file]);
+    assert.match(out, /- \$PORT:80/);
   });
 
-  it("deploys services, networks and secrets, and reports undefined references before creating anything", async () => {
+  it("sends no request if the file is invalid", async () => {
+    await using agent = await ScriptedAgent.start([]);
+    const file = writeFixture("missing.yml", app("networks: [nowhere]"));
+    for (const args of [
+      ["stack", "deploy", "-c", file, "shop"],
+      ["compose", "-f", file, "up", "-d"],
+    ]) {
+      const { code, err } = await kvorum(args, { env: agent.env });
+      assert.equal(code, 1);
+      assert.match(
+        err,
+        /missing\.yml:4: services\.app\.networks\.0: "nowhere" is not among the networks/,
+      );
+    }
+    assert.equal(agent.requests.length, 0);
+  });
+
+  it("deploys a stack through the Engine API if the agent has no workload API", async () => {
     mkdirSync(join(directory, "files"), { recursive: true });
     writeFixture("files/token.txt", "swordfish");
     const file = writeFixture(
       "shop.yml",
-      `${app("secrets: [token]", "volumes: ['./files:/files']")}secrets:\n  token: { file: files/token.txt }\n`,
+      `${app("secrets: [token]")}secrets:\n  token: { file: files/token.txt }\n`,
     );
-    const read = [
-      {
-        request:
-          "GET /v1/engine/services?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dshop%22%5D%7D",
-        answer: "[]",
-      },
-      { request: "GET /v1/engine/networks", answer: "[]" },
-    ];
     await using agent = await ScriptedAgent.start([
-      ...read,
+      { request: "GET /v1/engine/services", answer: "[]" },
+      { request: "POST /v1/workload/apply", status: 404 },
+      { request: "GET /v1/engine/networks", answer: "[]" },
       { request: "POST /v1/engine/networks/create", status: 201, answer: "{}" },
-      {
-        request: "GET /v1/engine/secrets?filters=%7B%22name%22%3A%5B%22shop_token%22%5D%7D",
-        answer: "[]",
-      },
+      { request: "GET /v1/engine/secrets", answer: "[]" },
       { request: "POST /v1/engine/secrets/create", status: 201, answer: '{"ID":"s1"}' },
+      { request: "GET /v1/engine/services", answer: "[]" },
       { request: "POST /v1/engine/services/create", status: 201, answer: '{"ID":"a1"}' },
     ]);
-    const { out, err } = await kvorum(["stack", "deploy", "-c", file, "shop"], { env: agent.env });
+    const { out, err } = await kvorum(
+      ["stack", "deploy", "--resolve-image=never", "-c", file, "shop"],
+      { env: agent.env },
+    );
     assert.equal(err, "");
     assert.equal(
       out,
       "Creating network shop_default\nCreating secret shop_token\nCreating service shop_app\n",
     );
-    const labels = { "com.docker.stack.namespace": "shop" };
-    assert.deepEqual(JSON.parse(agent.requests[4]?.body ?? ""), {
-      Name: "shop_token",
-      Labels: labels,
-      Data: Buffer.from("swordfish").toString("base64"),
-    });
-    const { TaskTemplate } = JSON.parse(agent.requests[5]?.body ?? "");
+    assert.equal(JSON.parse(agent.requests[5]?.body ?? "").Data, btoa("swordfish"));
+    const { TaskTemplate } = JSON.parse(agent.requests[7]?.body ?? "");
     assert.deepEqual(TaskTemplate.Networks, [{ Target: "shop_default", Aliases: ["app"] }]);
-    assert.deepEqual(TaskTemplate.ContainerSpec.Mounts, [
-      { Type: "bind", Source: join(directory, "files"), Target: "/files" },
-    ]);
     assert.deepEqual(TaskTemplate.ContainerSpec.Secrets, [
       {
         File: { Name: "token", UID: "0", GID: "0", Mode: 292 },
@@ -191,16 +149,5 @@ describe("a compose file", () => {
         SecretName: "shop_token",
       },
     ]);
-
-    await using untouched = await ScriptedAgent.start([]);
-    const missing = await kvorum(
-      ["stack", "deploy", "-c", writeFixture("missing.yml", app("networks: [nowhere]")), "shop"],
-      { env: untouched.env },
-    );
-    assert.match(
-      missing.err,
-      /missing\.yml:4: services\.app\.networks\.0: "nowhere" is not among the networks at the top of the file\n$/,
-    );
-    assert.equal(untouched.requests.length, 0);
   });
 });

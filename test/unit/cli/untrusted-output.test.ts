@@ -5,7 +5,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { parseComposeDocument } from "../../../src/cli/docker/compose/document.ts";
 import { formatDockerTable } from "../../../src/cli/docker/table.ts";
 import { formatColumns } from "../../../src/cli/table.ts";
 import { createTempDirectory } from "../../support/processes.ts";
@@ -67,16 +66,5 @@ describe("a Docker credential helper that fails", () => {
     );
     assert.equal(code, 1);
     assert.match(err, /docker-credential-test failed for registry\.test: keyring is locked/);
-  });
-});
-
-describe("YAML aliases", () => {
-  it("refer to the nearest earlier anchor of their name", () => {
-    const document = parseComposeDocument("f", "- &a one\n- *a\n- &a two\n- *a\n", {});
-    assert(document.kind === "list");
-    assert.deepEqual(
-      document.items.map((item) => item.kind === "text" && item.text),
-      ["one", "one", "two", "two"],
-    );
   });
 });

@@ -19,6 +19,7 @@ export async function loadStackProject(
   host: ComposeHost,
   name: string,
   fileNames: readonly string[],
+  { isLenient = false } = {},
 ): Promise<Project> {
   const files = new ProjectFiles(host);
   const paths = resolveComposePaths(files, fileNames);
@@ -29,7 +30,7 @@ export async function loadStackProject(
   const composeVariables = { ...dotEnv, ...(name === "" ? {} : { COMPOSE_PROJECT_NAME: name }) };
   const load = (usesComposeVariables: boolean): Promise<Project> => {
     const scope = createStackScope(host.env, composeVariables, usesComposeVariables);
-    return loadProject({ files, source, scope, dialect: "stack" });
+    return loadProject({ files, source, scope, dialect: "stack", isLenient });
   };
   const stack = await load(false).catch(async (error: unknown) => {
     const retried =

@@ -61,6 +61,8 @@ interface LoadRequest {
   readonly scope: VariableScope;
   readonly dialect: Dialect;
   readonly selection?: ServiceSelection;
+  /** Reports undefined references and unsupported keys as warnings, for printing a fragment. */
+  readonly isLenient?: boolean;
 }
 
 export async function loadProject(request: LoadRequest): Promise<Project> {
@@ -91,7 +93,10 @@ export async function loadProject(request: LoadRequest): Promise<Project> {
     ).catch((error) => diagnostics.record(error));
     return removeDuplicates(inlined ?? service);
   });
-  validateDocument({ document, allServices, dialect, diagnostics });
+  const findings = new Diagnostics();
+  validateDocument({ document, allServices, dialect, diagnostics: findings });
+  for (const finding of findings.list())
+    diagnostics.add(request.isLenient ? { ...finding, severity: "warning" } : finding);
   diagnostics.throwIfErrors();
   return {
     ...source,

@@ -26,7 +26,10 @@ const REPLACED_LISTS = new Set(["command", "entrypoint", "test"]);
 /** Removes the items of the list under `key` that a later item replaces. */
 export function removeReplacedItems<T>(key: string, items: readonly T[], dialect: Dialect): T[] {
   const identify = getEntry(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
-  return [...new Map(items.map((item) => [identify(item as never, dialect), item])).values()];
+  // Items in the short syntax, as in a file that was not decoded, are compared as a whole.
+  const getIdentity = (item: T): string =>
+    typeof item === "object" || key === "tmpfs" ? identify(item as never, dialect) : String(item);
+  return [...new Map(items.map((item) => [getIdentity(item), item])).values()];
 }
 
 /**

@@ -14,7 +14,10 @@ export function getImageName(project: Project, key: string, service: ComposeServ
   return service.image || `${project.name}-${key}`.toLowerCase();
 }
 
-export async function buildContainerSpec(context: ServiceContext, names: DataNames): Promise<ContainerSpec> {
+export async function buildContainerSpec(
+  context: ServiceContext,
+  names: DataNames,
+): Promise<ContainerSpec> {
   const { project, key, service } = context;
   const { entrypoint, healthcheck, pull_policy: pullPolicy } = service;
   const isCompose = project.dialect === "compose";
@@ -60,13 +63,20 @@ export async function buildContainerSpec(context: ServiceContext, names: DataNam
       ShmSize: service.shm_size,
       CpuShares: service.cpu_shares,
       CpuSet: service.cpuset,
-      Hooks: omitEmpty({ PostStart: toActions(service.post_start), PreStop: toActions(service.pre_stop) }),
+      Hooks: omitEmpty({
+        PostStart: toActions(service.post_start),
+        PreStop: toActions(service.pre_stop),
+      }),
     }),
     ...buildDataReferences(context, names),
     // These are set even if empty, as docker stack sets them, so that redeploying the same file
     // with either CLI does not restart tasks.
     Privileges: await buildPrivileges(context),
-    DNSConfig: omitEmpty({ Nameservers: service.dns, Search: service.dns_search, Options: service.dns_opt }),
+    DNSConfig: omitEmpty({
+      Nameservers: service.dns,
+      Search: service.dns_search,
+      Options: service.dns_opt,
+    }),
   };
   const { Env, Hostname, Mounts } = container;
   const hasBraces = JSON.stringify([Env, Hostname, Mounts]).includes("{{");
@@ -97,7 +107,10 @@ function buildHealthcheck(healthcheck: NonNullable<ComposeService["healthcheck"]
 }
 
 /** Translates `pre_start` to init containers, which inherit the settings of the main container. */
-export function buildInitContainers({ service, diagnostics }: ServiceContext, main: ContainerSpec): ContainerSpec[] {
+export function buildInitContainers(
+  { service, diagnostics }: ServiceContext,
+  main: ContainerSpec,
+): ContainerSpec[] {
   const { Healthcheck: _check, Hooks: _hooks, Args: _args, Command, ...inherited } = main;
   return (service.pre_start ?? []).map((hook, index) => {
     if (hook.per_replica !== true)

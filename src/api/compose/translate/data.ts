@@ -6,7 +6,14 @@ import { createComposeError } from "../diagnostics.ts";
 import type { Project } from "../project/load.ts";
 import type { ComposeFileSource } from "../schema/file.ts";
 import { getEntry, locate } from "../schema/origins.ts";
-import { getResourceName, isExternal, omitEmpty, type ServiceContext, toObjectName, withProjectLabel } from "./context.ts";
+import {
+  getResourceName,
+  isExternal,
+  omitEmpty,
+  type ServiceContext,
+  toObjectName,
+  withProjectLabel,
+} from "./context.ts";
 
 export type DataSection = "secrets" | "configs";
 /** The names of secrets and configs in the cluster, by their keys in the file. */
@@ -20,7 +27,11 @@ const MAX_BASE_NAME_LENGTH = 52;
  * Builds a secret or config that the project manages. In the compose dialect its name ends in a
  * hash of its contents, so that a change replaces the tasks that use it.
  */
-export async function buildDataSpec(project: Project, section: DataSection, key: string): Promise<SecretSpec | undefined> {
+export async function buildDataSpec(
+  project: Project,
+  section: DataSection,
+  key: string,
+): Promise<SecretSpec | undefined> {
   const source = getEntry(project.document[section], key) ?? {};
   if (isExternal(source)) return undefined;
   const name = getResourceName(project, key, source);
@@ -29,7 +40,11 @@ export async function buildDataSpec(project: Project, section: DataSection, key:
     throw createComposeError(locate(source, "driver"), "not supported: only secrets have drivers");
   const contents = {
     ...(driver === undefined
-      ? { Data: Buffer.from(await readData(project, `${section}.${key}`, source)).toString("base64") }
+      ? {
+          Data: Buffer.from(await readData(project, `${section}.${key}`, source)).toString(
+            "base64",
+          ),
+        }
       : { Driver: { Name: driver, ...omitEmpty({ Options }) } }),
     ...(templating ? { Templating: { Name: templating } } : {}),
   };
@@ -46,10 +61,17 @@ async function hashContents(name: string, contents: object): Promise<string> {
   return (await derive(JSON.stringify(contents), name, VERSION_BYTES)).toString("hex");
 }
 
-async function readData(project: Project, definition: string, source: ComposeFileSource): Promise<Uint8Array> {
+async function readData(
+  project: Project,
+  definition: string,
+  source: ComposeFileSource,
+): Promise<Uint8Array> {
   const { file, content, environment } = source;
   if ([file, content, environment].filter((each) => each !== undefined).length !== 1)
-    throw createComposeError(locate(source), "requires exactly one of file, content, environment and external");
+    throw createComposeError(
+      locate(source),
+      "requires exactly one of file, content, environment and external",
+    );
   if (file !== undefined) return project.files.readBytes(file, locate(source, "file"));
   const at = locate(source, "environment");
   const text = content ?? project.getScope(definition).lookup(environment ?? "", at);

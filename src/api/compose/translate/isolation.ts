@@ -17,7 +17,11 @@ export async function buildPrivileges(context: ServiceContext): Promise<Privileg
     const isRelaxing = value === "unconfined" || value === "disable";
     if (isRelaxing && (project.dialect === "stack" || name === "systempaths"))
       diagnostics.warn(at, `ignoring ${option}`);
-    else privileges = { ...privileges, ...(await parseSecurityOption(context, name, value, privileges)) };
+    else
+      privileges = {
+        ...privileges,
+        ...(await parseSecurityOption(context, name, value, privileges)),
+      };
   }
   return privileges;
 }
@@ -36,7 +40,10 @@ async function parseSecurityOption(
   if (name === "seccomp" && value === "unconfined") return { Seccomp: { Mode: "unconfined" } };
   if (name === "seccomp" && value === "builtin") return { Seccomp: { Mode: "default" } };
   if (name === "seccomp") {
-    const profile = await project.files.readText(project.files.resolve(value, project.directory), at);
+    const profile = await project.files.readText(
+      project.files.resolve(value, project.directory),
+      at,
+    );
     return { Seccomp: { Mode: "custom", Profile: Buffer.from(profile).toString("base64") } };
   }
   const [part = "", label = ""] = value.split(/:(.*)/s);
@@ -53,7 +60,9 @@ async function parseSecurityOption(
 }
 
 /** Translates the keys that select namespaces and the runtime, and reports unsupported values. */
-export function buildNamespaceModes(context: ServiceContext): Pick<TaskSpec, "PidMode" | "IpcMode"> {
+export function buildNamespaceModes(
+  context: ServiceContext,
+): Pick<TaskSpec, "PidMode" | "IpcMode"> {
   const { service, diagnostics } = context;
   const check = (
     key: "pid" | "ipc" | "cgroup" | "userns_mode" | "runtime",
@@ -64,7 +73,8 @@ export function buildNamespaceModes(context: ServiceContext): Pick<TaskSpec, "Pi
     if (value === "" || applied.includes(value)) return;
     const at = locate(service, key);
     if (ignorable?.test(value)) diagnostics.warn(at, "ignored: the engine's default applies");
-    else diagnostics.error(at, `not supported: ${value}; remove the key to use the engine's default`);
+    else
+      diagnostics.error(at, `not supported: ${value}; remove the key to use the engine's default`);
   };
   check("pid", ["host"]);
   check("ipc", ["host", "private"], /^shareable$/);

@@ -5,11 +5,17 @@ import { createComposeError } from "../diagnostics.ts";
 import { removeReplacedItems } from "../project/merge.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
 import { getEntry, locate } from "../schema/origins.ts";
-import { getResourceName, isExternal, omitEmpty, type ServiceContext, withProjectLabel } from "./context.ts";
+import {
+  getResourceName,
+  isExternal,
+  omitEmpty,
+  type ServiceContext,
+  withProjectLabel,
+} from "./context.ts";
 
 const DOCKER_SOCKET = "/var/run/docker.sock";
 /** Options that are applied, or that every tmpfs mount has. */
-const TMPFS_OPTIONS = ["ro", "exec", "size", "mode", "", "rw", "noexec", "nosuid", "nodev"];
+const TMPFS_OPTIONS = ["ro", "size", "mode", "", "rw", "noexec", "nosuid", "nodev"];
 
 export function buildMounts(context: ServiceContext): Mount[] {
   const { service } = context;
@@ -49,12 +55,15 @@ function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
   };
   switch (type) {
     case "bind": {
+      if (bind.recursive === "writable" || bind.recursive === "readonly")
+        throw createComposeError(
+          locate(bind, "recursive"),
+          "not supported: use enabled or disabled",
+        );
       const BindOptions = omitEmpty({
         Propagation: bind.propagation,
         CreateMountpoint: bind.create_host_path === true && !isDockerSocket(source),
         NonRecursive: bind.recursive === "disabled",
-        ReadOnlyNonRecursive: bind.recursive === "writable",
-        ReadOnlyForceRecursive: bind.recursive === "readonly",
       });
       return { ...common, Source: source, ...omitEmpty({ BindOptions }) };
     }
@@ -67,7 +76,10 @@ function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
     case "image":
     case "cluster":
     case "npipe":
-      throw createComposeError(locate(mount, "type"), "not supported: use the type volume, bind or tmpfs");
+      throw createComposeError(
+        locate(mount, "type"),
+        "not supported: use the type volume, bind or tmpfs",
+      );
   }
 }
 
@@ -100,7 +112,8 @@ function buildTmpfsMount({ service, diagnostics }: ServiceContext, text: string)
     list.split(",").map((option) => [option.split("=")[0] ?? "", option.split("=")[1] ?? ""]),
   );
   for (const name of options.keys())
-    if (!TMPFS_OPTIONS.includes(name)) diagnostics.warn(at, `ignoring the option ${name} of ${target}`);
+    if (!TMPFS_OPTIONS.includes(name))
+      diagnostics.warn(at, `ignoring the option ${name} of ${target}`);
   const [size, mode] = [options.get("size"), options.get("mode")];
   if (mode !== undefined && !/^[0-7]+$/.test(mode))
     throw createComposeError(at, `the mode must be octal, not ${JSON.stringify(mode)}`);
@@ -108,7 +121,6 @@ function buildTmpfsMount({ service, diagnostics }: ServiceContext, text: string)
     const TmpfsOptions = omitEmpty({
       SizeBytes: size === undefined ? undefined : parseByteSize(size),
       Mode: mode === undefined ? undefined : Number.parseInt(mode, 8),
-      Options: options.has("exec") ? [["exec"]] : undefined,
     });
     const optional = omitEmpty({ ReadOnly: options.has("ro"), TmpfsOptions });
     return { Type: "tmpfs", Target: target, ...optional };

@@ -3,18 +3,23 @@ import { createComposeError, type Diagnostics } from "../diagnostics.ts";
 import type { Project } from "../project/load.ts";
 import type { ComposeNetwork } from "../schema/file.ts";
 import { getEntry, locate } from "../schema/origins.ts";
-import { getResourceName, isExternal, omitEmpty, type ServiceContext, toObjectName, withProjectLabel } from "./context.ts";
+import {
+  getResourceName,
+  omitEmpty,
+  type ServiceContext,
+  toObjectName,
+  withProjectLabel,
+} from "./context.ts";
 
 /** Networks that every engine has. They do not support aliases. */
 export const PREDEFINED_NETWORKS = ["host", "bridge"];
 /** Options of the bridge driver that restrict traffic, and that an overlay network would drop. */
 const RESTRICTING_OPTION = /\.(enable_icc|enable_ip_masquerade)=false$|\.host_binding_ipv4=(?!0\.)/;
 
-function getNetworkName(project: Project, key: string): string {
+/** Returns a network's name. Unlike an engine, the cluster does not allow dots in it. */
+export function getNetworkName(project: Project, key: string): string {
   const definition = getEntry(project.document.networks, key) ?? {};
-  const name = getResourceName(project, key, definition);
-  const isGenerated = project.dialect === "compose" && name === `${project.name}_${key}`;
-  return isGenerated && !isExternal(definition) ? toObjectName(name) : name;
+  return toObjectName(getResourceName(project, key, definition));
 }
 
 /** Returns the predefined network that `network_mode` selects, if it applies. */
@@ -60,7 +65,11 @@ export function buildNetworkAttachments(context: ServiceContext): NetworkAttachm
 }
 
 /** Builds a network. A bridge becomes an overlay, so that it connects tasks on different nodes. */
-export function buildNetworkSpec(project: Project, key: string, diagnostics: Diagnostics): NetworkSpec {
+export function buildNetworkSpec(
+  project: Project,
+  key: string,
+  diagnostics: Diagnostics,
+): NetworkSpec {
   const network: ComposeNetwork = getEntry(project.document.networks, key) ?? {};
   const { driver = "overlay", driver_opts: options = {}, ipam } = network;
   if (network.enable_ipv4 === false)
@@ -85,7 +94,11 @@ export function buildNetworkSpec(project: Project, key: string, diagnostics: Dia
     Ingress: false,
     EnableIPv6: network.enable_ipv6 ?? false,
     ...omitEmpty({
-      IPAM: ipam && { Driver: ipam.driver ?? "default", Options: ipam.options ?? {}, Config: subnets },
+      IPAM: ipam && {
+        Driver: ipam.driver ?? "default",
+        Options: ipam.options ?? {},
+        Config: subnets,
+      },
     }),
   };
 }

@@ -37,7 +37,10 @@ export function buildMode(context: ServiceContext, scale: number | undefined): S
   const replicas = scale ?? chooseSetting(service, "scale", deploy.replicas);
   if (deploy.mode?.startsWith("global")) {
     if (replicas !== undefined)
-      throw createComposeError(locate(deploy, "replicas"), "a global service has one task on each node");
+      throw createComposeError(
+        locate(deploy, "replicas"),
+        "a global service has one task on each node",
+      );
     return isOneShot(context) ? { GlobalJob: {} } : { Global: {} };
   }
   return isOneShot(context)
@@ -81,7 +84,10 @@ function getSwapBytes(service: ComposeService, memory: number | undefined): numb
   if (total === 0 || (total < 0 && memory === undefined)) return undefined;
   if (total < 0) return -1;
   if (memory === undefined || total < memory)
-    throw createComposeError(locate(service, "memswap_limit"), "requires a memory limit that is not higher");
+    throw createComposeError(
+      locate(service, "memswap_limit"),
+      "requires a memory limit that is not higher",
+    );
   return total - memory;
 }
 
@@ -127,6 +133,10 @@ export function buildUpdateConfig(
     Parallelism: parallelism,
     MaxFailureRatio: ratio,
     Order: order,
-    ...omitEmpty({ Delay: config?.delay, FailureAction: config?.failure_action, Monitor: config?.monitor }),
+    ...omitEmpty({
+      Delay: config?.delay,
+      FailureAction: config?.failure_action,
+      Monitor: config?.monitor,
+    }),
   };
 }

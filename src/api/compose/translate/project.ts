@@ -4,9 +4,14 @@ import { sortByDependencies } from "../project/dependencies.ts";
 import type { Project } from "../project/load.ts";
 import { getEntry, locate } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getResourceName, isExternal, type ServiceContext } from "./context.ts";
+import { isExternal, type ServiceContext } from "./context.ts";
 import { buildDataSpec, type DataSection } from "./data.ts";
-import { buildNetworkSpec, getNetworkKeys, PREDEFINED_NETWORKS } from "./networks.ts";
+import {
+  buildNetworkSpec,
+  getNetworkKeys,
+  getNetworkName,
+  PREDEFINED_NETWORKS,
+} from "./networks.ts";
 import { buildServiceSpec } from "./service.ts";
 
 /** An object of the workload model, and the location in the files that defines it. */
@@ -45,7 +50,10 @@ export interface TranslateOptions {
 }
 
 /** Translates a project. Rejects with a `ComposeError` that lists all errors. */
-export async function translateProject(project: Project, options: TranslateOptions = {}): Promise<Workload> {
+export async function translateProject(
+  project: Project,
+  options: TranslateOptions = {},
+): Promise<Workload> {
   const diagnostics = new Diagnostics();
   for (const warning of project.warnings) diagnostics.add(warning);
   const contexts = selectServices(project, options, diagnostics);
@@ -53,7 +61,8 @@ export async function translateProject(project: Project, options: TranslateOptio
     translateData(project, section, options.skipsData ? [] : contexts, diagnostics);
   const secrets = await translateSection("secrets");
   const configs = await translateSection("configs");
-  const toNames = (all: typeof secrets) => new Map([...all].map(([key, { spec }]) => [key, spec.Name]));
+  const toNames = (all: typeof secrets) =>
+    new Map([...all].map(([key, { spec }]) => [key, spec.Name]));
   const names = { secrets: toNames(secrets), configs: toNames(configs) };
   const services: TranslatedService[] = [];
   for (const context of contexts) {
@@ -96,12 +105,16 @@ async function translateData(
   contexts: readonly ServiceContext[],
   diagnostics: Diagnostics,
 ): Promise<Map<string, Translated<SecretSpec>>> {
-  const used = new Set(contexts.flatMap(({ service }) => (service[section] ?? []).map(({ source }) => source)));
+  const used = new Set(
+    contexts.flatMap(({ service }) => (service[section] ?? []).map(({ source }) => source)),
+  );
   const createsAll = project.dialect === "stack" && contexts.length > 0;
   const translated = new Map<string, Translated<SecretSpec>>();
   for (const [key, definition] of Object.entries(project.document[section] ?? {})) {
     if (!used.has(key) && !createsAll) continue;
-    const spec = await buildDataSpec(project, section, key).catch((error) => diagnostics.record(error));
+    const spec = await buildDataSpec(project, section, key).catch((error) =>
+      diagnostics.record(error),
+    );
     if (spec !== undefined) translated.set(key, { spec, at: locate(definition) });
   }
   return translated;
@@ -112,13 +125,15 @@ function translateNetworks(
   contexts: readonly ServiceContext[],
   diagnostics: Diagnostics,
 ): Pick<Workload, "networks" | "externalNetworks"> {
-  const keys = contexts.flatMap((context) => diagnostics.attempt(() => getNetworkKeys(context)) ?? []);
+  const keys = contexts.flatMap(
+    (context) => diagnostics.attempt(() => getNetworkKeys(context)) ?? [],
+  );
   const networks = new Map<string, Translated<NetworkSpec>>();
   const externalNetworks: Workload["externalNetworks"][number][] = [];
   for (const key of [...new Set(keys)].sort()) {
     const definition = getEntry(project.document.networks, key);
     const at = locate(definition ?? project.document);
-    const name = getResourceName(project, key, definition ?? {});
+    const name = getNetworkName(project, key);
     if (PREDEFINED_NETWORKS.includes(name)) continue;
     if (isExternal(definition ?? {})) externalNetworks.push({ name, at });
     else networks.set(name, { spec: buildNetworkSpec(project, key, diagnostics), at });

@@ -2,7 +2,14 @@ import type { PortConfig, ServiceDependency, ServiceSpec, TaskSpec } from "../..
 import { listDependencies } from "../project/dependencies.ts";
 import { getEntry } from "../schema/origins.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
-import { getServiceName, omitEmpty, type ServiceContext, STACK_IMAGE_LABEL, STACK_SERVICE_LABEL, withProjectLabel } from "./context.ts";
+import {
+  getServiceName,
+  omitEmpty,
+  type ServiceContext,
+  STACK_IMAGE_LABEL,
+  STACK_SERVICE_LABEL,
+  withProjectLabel,
+} from "./context.ts";
 import type { DataNames } from "./data.ts";
 import { buildNamespaceModes } from "./isolation.ts";
 import { isDockerSocket, isLocalVolume } from "./mounts.ts";
@@ -16,7 +23,11 @@ const CONDITIONS = {
 } as const;
 
 /** Translates a service. `scale` overrides its number of replicas. Rejects with `ComposeError`. */
-export async function buildServiceSpec(context: ServiceContext, names: DataNames, scale: number | undefined): Promise<ServiceSpec> {
+export async function buildServiceSpec(
+  context: ServiceContext,
+  names: DataNames,
+  scale: number | undefined,
+): Promise<ServiceSpec> {
   const { project, key, service } = context;
   const { deploy = {} } = service;
   const isCompose = project.dialect === "compose";
@@ -57,7 +68,9 @@ async function buildTaskSpec(context: ServiceContext, names: DataNames): Promise
     }),
     Placement: omitEmpty({
       Constraints: placement.constraints,
-      Preferences: placement.preferences?.map(({ spread = "" }) => ({ Spread: { SpreadDescriptor: spread } })),
+      Preferences: placement.preferences?.map(({ spread = "" }) => ({
+        Spread: { SpreadDescriptor: spread },
+      })),
       MaxReplicas: placement.max_replicas_per_node,
     }),
     Networks: buildNetworkAttachments(context),
@@ -73,7 +86,11 @@ function buildPorts({ service }: ServiceContext): PortConfig[] {
       Protocol: protocol,
       TargetPort: target,
       PublishMode: mode,
-      ...omitEmpty({ Name: name, PublishedPort: published, HostIp: address === "0.0.0.0" ? undefined : address }),
+      ...omitEmpty({
+        Name: name,
+        PublishedPort: published,
+        HostIp: address === "0.0.0.0" ? undefined : address,
+      }),
     }));
 }
 
@@ -94,7 +111,8 @@ function buildDependencies({ project, service }: ServiceContext): ServiceDepende
 function canOverlap(task: TaskSpec, ports: readonly PortConfig[]): boolean {
   const { Mounts = [], Devices = [] } = task.ContainerSpec ?? {};
   const writesData = Mounts.some(
-    (mount) => isLocalVolume(mount) || (mount.Source && !mount.ReadOnly && !isDockerSocket(mount.Source)),
+    (mount) =>
+      isLocalVolume(mount) || (mount.Source && !mount.ReadOnly && !isDockerSocket(mount.Source)),
   );
   return !(
     writesData ||

@@ -1,0 +1,108 @@
+// The foreground mode of `compose up`.
+import { pause } from "../../../api/client/index.ts";
+import { isTaskLive, type Project } from "../../../api/compose/index.ts";
+import type { ApplyRequest, TaskRow } from "../../../model/index.ts";
+import type { Flags } from "../../flags.ts";
+import type { DockerCommandContext } from "../command.ts";
+import { printProjectLogs } from "./logs.ts";
+import { getServiceKey } from "./project.ts";
+import { hasFailed, listServiceStates, POLL_INTERVAL_MS, type ServiceState } from "./wait.ts";
+import { applyRequest, readNamespace } from "./workload-api.ts";
+
+/** The exit code of docker compose after an interrupt. */
+const INTERRUPTED = 130;
+/** How long the last lines of exited tasks may take to arrive. */
+const LOG_DRAIN_MS = 500;
+
+/**
+ * Follows the logs until the services exit or the user interrupts, and then stops the services.
+ * Returns the exit code.
+ */
+export async function attachToProject(
+  call: DockerCommandContext,
+  project: Project,
+  request: ApplyRequest,
+): Promise<number> {
+  const { api, flags, terminal } = call;
+  const names = (request.services ?? []).map(({ Name }) => Name);
+  const readStates = async (): Promise<ServiceState[]> =>
+    listServiceStates(await readNamespace(api, project.name), names);
+  let interrupts = 0;
+  using _handler = terminal.onInterrupt(() => {
+    interrupts += 1;
+  });
+  const only = flags.strings("attach");
+  const isAttached = (key: string): boolean =>
+    only.length > 0
+      ? only.includes(key)
+      : project.allServices[key]?.attach !== false && !flags.strings("no-attach").includes(key);
+  const attached = (await readStates())
+    .map(({ row }) => row)
+    .filter((row) => isAttached(getServiceKey(row)));
+  const stopLogs = new AbortController();
+  const logs = printProjectLogs(call, project.name, attached, {
+    follow: true,
+    signal: stopLogs.signal,
+  });
+  try {
+    let code: number | undefined;
+    while (code === undefined) {
+      await pause(POLL_INTERVAL_MS);
+      code = interrupts > 0 ? INTERRUPTED : getExitCode(call, await readStates());
+    }
+    await stopServices(call, request, () => interrupts > 1);
+    await pause(LOG_DRAIN_MS);
+    return code;
+  } finally {
+    stopLogs.abort();
+    await logs;
+  }
+}
+
+/** Returns the exit code if the command should end. */
+function getExitCode(
+  { flags, terminal }: DockerCommandContext,
+  states: readonly ServiceState[],
+): number | undefined {
+  for (const { row, lastExit } of states) {
+    if (
+      lastExit === undefined ||
+      !isAbortingExit(flags, getServiceKey(row), row.job !== undefined, lastExit)
+    )
+      continue;
+    const code = lastExit.status.exitCode ?? 1;
+    terminal.error(`${getServiceKey(row)} exited with code ${code}`);
+    return code;
+  }
+  const failed = states.find((each) => hasFailed(each, states, "started"));
+  if (failed !== undefined) {
+    terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}`);
+    return 1;
+  }
+  return states.every(({ state }) => state === "completed" || state === "failed") ? 0 : undefined;
+}
+
+function isAbortingExit(flags: Flags, key: string, isJob: boolean, { status }: TaskRow): boolean {
+  const source = flags.string("exit-code-from");
+  if (source !== "") return key === source;
+  if (status.state === "complete") return !isJob && flags.bool("abort-on-container-exit");
+  return flags.bool("abort-on-container-exit") || flags.bool("abort-on-container-failure");
+}
+
+/** Suspends the services that still have tasks, and waits for those to stop. */
+async function stopServices(
+  { api, terminal }: DockerCommandContext,
+  request: ApplyRequest,
+  isImpatient: () => boolean,
+): Promise<void> {
+  const listActive = async (): Promise<NonNullable<ApplyRequest["services"]>> => {
+    const { tasks } = await readNamespace(api, request.namespace ?? "");
+    const active = new Set(tasks.filter(isTaskLive).map(({ serviceName }) => serviceName));
+    return (request.services ?? []).filter(({ Name }) => active.has(Name));
+  };
+  const services = (await listActive()).map((spec) => ({ ...spec, Suspended: true }));
+  if (services.length === 0) return;
+  terminal.error("Stopping the services. Interrupt again to return without waiting");
+  await applyRequest(api, { ...request, services, remove: [] });
+  while (!isImpatient() && (await listActive()).length > 0) await pause(POLL_INTERVAL_MS);
+}

@@ -1,0 +1,140 @@
+// Deploys a stack through the Docker Engine API, for `--engine-api` and for clusters that predate
+// the workload API. Unlike that API, it stops at the first rejection without rolling back.
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import type {
+  AppliedObject,
+  ApplyRequest,
+  ApplyResult,
+  ServiceSpec,
+} from "../../../model/index.ts";
+import { type EngineApi, type EngineRequestOptions, EngineResponseError } from "../engine-api.ts";
+import { getArrayAt, getNumberAt, getStringAt } from "../json.ts";
+
+type Kind = "network" | "secret" | "config" | "service";
+
+export async function applyThroughEngineApi(
+  api: EngineApi,
+  request: ApplyRequest,
+): Promise<ApplyResult> {
+  const { networks = [], secrets = [], configs = [], services = [], remove = [] } = request;
+  for (const spec of services) checkExpressible(spec);
+  const session = new EngineSession(api);
+  for (const { name } of remove) await session.removeService(name);
+  for (const spec of networks)
+    await session.put("network", spec.Name, () => ({ body: toJson(spec) }));
+  for (const spec of secrets)
+    await session.put("secret", spec.Name, () => ({ body: toJson(spec) }));
+  for (const spec of configs)
+    await session.put("config", spec.Name, () => ({ body: toJson(spec) }));
+  for (const spec of services) await session.putService(spec);
+  return { objects: session.applied };
+}
+
+/** Throws if a service uses a field that the Docker Engine API would drop. */
+function checkExpressible({ Name, DependsOn, EndpointSpec, TaskTemplate }: ServiceSpec): void {
+  const { Platform, PullPolicy, CpuShares, CpuSet, Hooks } = TaskTemplate.ContainerSpec ?? {};
+  const [key] =
+    Object.entries({
+      depends_on: DependsOn,
+      "an address in ports": EndpointSpec?.Ports?.find(({ HostIp }) => HostIp !== undefined),
+      platform: Platform,
+      pull_policy: PullPolicy,
+      cpu_shares: CpuShares,
+      cpuset: CpuSet,
+      "lifecycle hooks": Hooks ?? TaskTemplate.InitContainers,
+    }).find(([, value]) => value !== undefined) ?? [];
+  if (key !== undefined)
+    throw new BadRequestError(
+      `The service ${Name} uses ${key}, which requires the HTTP API of a current agent. Omit --engine-api, and upgrade the agent and all servers`,
+    );
+}
+
+function toJson(spec: object): JsonObject {
+  return JSON.parse(JSON.stringify(spec)) as JsonObject;
+}
+
+class EngineSession {
+  readonly applied: AppliedObject[] = [];
+  readonly #api: EngineApi;
+  readonly #lists = new Map<Kind, readonly JsonObject[]>();
+
+  constructor(api: EngineApi) {
+    this.#api = api;
+  }
+
+  async removeService(name: string): Promise<void> {
+    const id = await this.#findId("service", name);
+    await this.#api.request("DELETE", `/services/${id}`);
+    this.applied.push({ kind: "service", name, id, action: "remove", warnings: [] });
+  }
+
+  async putService(spec: ServiceSpec): Promise<void> {
+    const {
+      PullOptions,
+      Secrets = [],
+      Configs = [],
+      ...container
+    } = spec.TaskTemplate.ContainerSpec ?? {};
+    const references = { Secrets: [] as object[], Configs: [] as object[] };
+    for (const each of Secrets)
+      references.Secrets.push({ ...each, SecretID: await this.#findId("secret", each.SecretName) });
+    for (const each of Configs)
+      references.Configs.push({ ...each, ConfigID: await this.#findId("config", each.ConfigName) });
+    await this.put("service", spec.Name, (row) => {
+      // Changing ForceUpdate would replace the tasks even if nothing else changed.
+      const ForceUpdate = getNumberAt(row, "Spec.TaskTemplate.ForceUpdate");
+      const TaskTemplate = {
+        ...spec.TaskTemplate,
+        ContainerSpec: { ...container, ...references },
+        ForceUpdate,
+      };
+      const headers =
+        PullOptions === undefined ? {} : { "x-registry-auth": PullOptions.RegistryAuth };
+      return { body: toJson({ ...spec, TaskTemplate }), headers };
+    });
+  }
+
+  /** Creates an object, or updates the one with the same name. Networks cannot be updated. */
+  async put(
+    kind: Kind,
+    name: string,
+    build: (existing: JsonObject | undefined) => EngineRequestOptions,
+  ): Promise<void> {
+    const row = await this.#find(kind, name);
+    if (row !== undefined && kind === "network") return;
+    const id = getStringAt(row, "ID");
+    const verb = row === undefined ? "create" : "update";
+    const path = row === undefined ? `/${kind}s/create` : `/${kind}s/${id}/update`;
+    const query = row === undefined ? {} : { version: getNumberAt(row, "Version.Index") };
+    try {
+      const response = await this.#api.request("POST", path, { ...build(row), query });
+      const warnings = [getStringAt(response, "Warning"), ...getArrayAt(response, "Warnings")];
+      this.applied.push({
+        kind,
+        name,
+        id: id || getStringAt(response, "ID"),
+        action: row === undefined || kind === "service" ? verb : "unchanged",
+        warnings: warnings.map(String).filter((warning) => warning !== ""),
+      });
+    } catch (error) {
+      if (!(error instanceof EngineResponseError)) throw error;
+      throw new BadRequestError(`failed to ${verb} ${kind} ${name}: ${error.displayMessage}`, {
+        cause: error,
+      });
+    }
+  }
+
+  async #find(kind: Kind, name: string): Promise<JsonObject | undefined> {
+    const rows = this.#lists.get(kind) ?? (await this.#api.list(`/${kind}s`));
+    this.#lists.set(kind, rows);
+    return rows.find((row) => getStringAt(row, kind === "network" ? "Name" : "Spec.Name") === name);
+  }
+
+  async #findId(kind: Kind, name: string): Promise<string> {
+    const created = this.applied.find((object) => object.kind === kind && object.name === name);
+    const id = created?.id ?? getStringAt(await this.#find(kind, name), "ID");
+    if (id === "") throw new BadRequestError(`the cluster has no ${kind} ${name}`);
+    return id;
+  }
+}

@@ -1,0 +1,168 @@
+import {
+  type Diagnostic,
+  type ResolvedImage,
+  STACK_IMAGE_LABEL,
+  type TranslatedService,
+  type Workload,
+} from "../../../api/compose/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { mapConcurrently } from "../../../lib/util/map-concurrently.ts";
+import { isProcessImage } from "../../../model/index.ts";
+import type { DockerCommandContext } from "../command.ts";
+import { findRegistryAuth } from "../registry-auth.ts";
+import { buildImage } from "./build.ts";
+import { LocalEngine } from "./local-engine.ts";
+import { printWarnings } from "./project.ts";
+
+const CONCURRENT_LOOKUPS = 8;
+
+export interface DeployedImage {
+  /** The image as the file named it. */
+  readonly tag: string;
+  readonly reference: string;
+}
+
+export interface ImageOptions {
+  /** `changed` resolves only the tags that differ from the deployed ones. */
+  readonly resolve: "always" | "changed" | "never";
+  readonly build: "always" | "missing" | "never";
+  readonly sendsAuth: boolean;
+  readonly isDryRun?: boolean;
+  readonly isQuiet?: boolean;
+  /** The deployed services, by name. */
+  readonly deployed: ReadonlyMap<string, DeployedImage>;
+}
+
+/** Builds the images that need it, and resolves the tags of the others to digests. */
+export async function resolveImages(
+  call: DockerCommandContext,
+  workload: Workload,
+  options: ImageOptions,
+): Promise<ReadonlyMap<string, ResolvedImage>> {
+  using engine = new LocalEngine(call);
+  const resolver = new ImageResolver(call, engine, workload, options);
+  const images = new Map<string, ResolvedImage>();
+  // Builds come first and in order, because one service can use the image of another.
+  for (const each of workload.services)
+    if (each.service.build !== undefined) images.set(each.key, await resolver.resolveBuilt(each));
+  const others = workload.services.filter(({ key }) => !images.has(key));
+  await mapConcurrently(others, CONCURRENT_LOOKUPS, async (each) => {
+    images.set(each.key, await resolver.resolve(each));
+  });
+  return images;
+}
+
+function getImage({ spec }: TranslatedService): string {
+  return spec.TaskTemplate.ContainerSpec?.Image ?? "";
+}
+
+class ImageResolver {
+  readonly #call: DockerCommandContext;
+  readonly #engine: LocalEngine;
+  readonly #workload: Workload;
+  readonly #options: ImageOptions;
+  /** One lookup for each image, so that all of its services get the same digest. */
+  readonly #digests = new Map<string, Promise<string | KvorumError>>();
+  readonly #built = new Map<string, ResolvedImage>();
+
+  constructor(
+    call: DockerCommandContext,
+    engine: LocalEngine,
+    workload: Workload,
+    options: ImageOptions,
+  ) {
+    this.#call = call;
+    this.#engine = engine;
+    this.#workload = workload;
+    this.#options = options;
+  }
+
+  async resolve(translated: TranslatedService): Promise<ResolvedImage> {
+    const { service, spec, at } = translated;
+    const { resolve, deployed } = this.#options;
+    const image = getImage(translated);
+    const built = this.#built.get(image);
+    if (built !== undefined) return built;
+    if (isProcessImage(image) || service.pull_policy === "never") return { reference: image };
+    const previous = deployed.get(spec.Name);
+    const current =
+      previous?.tag === spec.Labels[STACK_IMAGE_LABEL] ? previous?.reference : undefined;
+    const keepsCurrent =
+      resolve === "changed" || /^(missing|if_not_present)$/.test(service.pull_policy ?? "");
+    if (image.includes("@") || resolve === "never" || (keepsCurrent && current !== undefined))
+      return this.#withAuth(current ?? image);
+    const digest = await this.#findDigest(image);
+    if (typeof digest === "string") return this.#withAuth(`${image}@${digest}`);
+    const effect = current?.includes("@")
+      ? "the deployed version remains"
+      : "each node resolves the tag itself";
+    this.#warn(at, `cannot resolve ${image} to a digest, so ${effect}: ${digest.message}`);
+    return this.#withAuth(current ?? image);
+  }
+
+  async resolveBuilt(translated: TranslatedService): Promise<ResolvedImage> {
+    const image = getImage(translated);
+    const resolved = await this.#buildIfNeeded(translated, image);
+    this.#built.set(image, resolved);
+    return resolved;
+  }
+
+  async #buildIfNeeded(translated: TranslatedService, image: string): Promise<ResolvedImage> {
+    const { service, at } = translated;
+    const { build, isDryRun, isQuiet = false } = this.#options;
+    const isForced = build === "always" || (build !== "never" && service.pull_policy === "build");
+    let local = await this.#engine.findImage(image).catch(toKvorumError);
+    if (local instanceof KvorumError) {
+      if (isForced || !service.image) throw local;
+      this.#warn(at, `cannot build ${image}: ${local.message}`);
+      return this.#withAuth(image);
+    }
+    const digest =
+      service.image && this.#options.resolve !== "never"
+        ? await this.#findDigest(image)
+        : undefined;
+    const isInRegistry = typeof digest === "string";
+    if (isForced || (local === undefined && !isInRegistry && build !== "never")) {
+      if (isDryRun) {
+        this.#call.terminal.print(`Would build ${image}`);
+        return { reference: image, localId: "unbuilt" };
+      }
+      await buildImage(this.#engine, this.#workload.project, translated, { isQuiet });
+      local = await this.#engine.findImage(image);
+    }
+    // A local image without a digest is a build that has not been pushed.
+    const prefersLocal = local?.digests.length === 0 && service.pull_policy !== "always";
+    if (isInRegistry && !prefersLocal && (!isForced || local?.digests.includes(digest)))
+      return this.#withAuth(`${image}@${digest}`);
+    return local === undefined ? this.#withAuth(image) : { reference: image, localId: local.id };
+  }
+
+  #findDigest(image: string): Promise<string | KvorumError> {
+    const digest =
+      this.#digests.get(image) ??
+      findRegistryAuth(image, this.#call.terminal.env)
+        .then((auth) => this.#engine.resolveDigest(image, auth))
+        .catch(toKvorumError);
+    this.#digests.set(image, digest);
+    return digest;
+  }
+
+  async #withAuth(reference: string): Promise<ResolvedImage> {
+    if (!this.#options.sendsAuth) return { reference };
+    const registryAuth = await findRegistryAuth(reference, this.#call.terminal.env).catch(
+      toKvorumError,
+    );
+    if (!(registryAuth instanceof KvorumError)) return { reference, registryAuth };
+    this.#call.terminal.error(`Warning: ${registryAuth.message}`);
+    return { reference };
+  }
+
+  #warn(at: Omit<Diagnostic, "severity" | "message">, message: string): void {
+    printWarnings(this.#call.terminal, [{ ...at, severity: "warning", message }]);
+  }
+}
+
+function toKvorumError(error: unknown): KvorumError {
+  if (error instanceof KvorumError) return error;
+  throw error;
+}

@@ -1,0 +1,112 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { DEFAULT_DOCKER_HOST, Engine, parseDockerHost } from "../../../lib/docker-client/index.ts";
+import { realClock } from "../../../lib/platform/index.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { parseWholeJson } from "../../../lib/util/json-parse.ts";
+import type { DockerCommandContext } from "../command.ts";
+import { getArrayAt, getStringAt } from "../json.ts";
+
+/** How long a registry may take to resolve a tag. */
+const REGISTRY_TIMEOUT_MS = 20_000;
+
+export interface LocalImage {
+  readonly id: string;
+  /** The digests under which the image was pushed or pulled. */
+  readonly digests: readonly string[];
+}
+
+/** The Docker Engine on this machine, which builds images and queries registries. */
+export class LocalEngine implements Disposable {
+  readonly #call: DockerCommandContext;
+  #address: Promise<string> | undefined;
+  #engine: Engine | undefined;
+
+  constructor(call: DockerCommandContext) {
+    this.#call = call;
+  }
+
+  /** Returns the digest that a tag has in its registry. Rejects with `KvorumError`. */
+  async resolveDigest(image: string, registryAuth: string | undefined): Promise<string> {
+    const description = await (await this.#connect()).object({
+      method: "GET",
+      path: `/distribution/${image}/json`,
+      headers: registryAuth === undefined ? {} : { "X-Registry-Auth": registryAuth },
+      timeoutMs: REGISTRY_TIMEOUT_MS,
+    });
+    const digest = getStringAt(description, "Descriptor.digest");
+    if (digest === "") throw new KvorumError("unavailable", "the engine returned no digest");
+    return digest;
+  }
+
+  async findImage(image: string): Promise<LocalImage | undefined> {
+    const engine = await this.#connect();
+    const { status, body } = await engine.call({ method: "GET", path: `/images/${image}/json` });
+    if (status === 404) return undefined;
+    if (status !== 200)
+      throw new KvorumError(
+        "unavailable",
+        `Failed to inspect the image ${image}: status ${status}`,
+      );
+    const found = parseWholeJson(body.toString("utf8"));
+    const digests = getArrayAt(found, "RepoDigests").map(
+      (each) => String(each).split("@")[1] ?? "",
+    );
+    return { id: getStringAt(found, "Id"), digests };
+  }
+
+  /** Runs the docker CLI, which supports BuildKit and `.dockerignore`, and prints its output. */
+  async runDocker(
+    args: readonly string[],
+    options: {
+      readonly input?: string | undefined;
+      readonly isQuiet: boolean;
+      readonly env?: object;
+    },
+  ): Promise<void> {
+    const { terminal } = this.#call;
+    const env = { ...options.env, ...terminal.env, DOCKER_HOST: await this.#findAddress() };
+    const child = spawn("docker", args, { env });
+    // The exit status reports the failure if docker exits before it has read its input.
+    child.stdin.on("error", () => undefined).end(options.input);
+    child.stdout.setEncoding("utf8").on("data", (text: string) => {
+      if (!options.isQuiet) terminal.write(text);
+    });
+    child.stderr.setEncoding("utf8").on("data", (text: string) => terminal.error(text.trimEnd()));
+    const [code] = await once(child, "close").catch((error: unknown) => {
+      throw new BadRequestError(`Building requires the docker CLI: ${getErrorMessage(error)}`);
+    });
+    if (code !== 0) throw new BadRequestError(`docker ${args[0]} failed with status ${code}`);
+  }
+
+  [Symbol.dispose](): void {
+    this.#engine?.[Symbol.dispose]();
+  }
+
+  async #connect(): Promise<Engine> {
+    const address = parseDockerHost(await this.#findAddress());
+    this.#engine ??= new Engine(address, realClock);
+    return this.#engine;
+  }
+
+  #findAddress(): Promise<string> {
+    this.#address ??= findEngineAddress(this.#call);
+    return this.#address;
+  }
+}
+
+/** Returns the first of `--engine-api`, `DOCKER_HOST`, the agent's engine and the default socket. */
+async function findEngineAddress({ api, flags, terminal }: DockerCommandContext): Promise<string> {
+  const { KVORUM_ENGINE_API: engineApi, DOCKER_HOST: dockerHost } = terminal.env;
+  const explicit = flags.string("engine-api") || engineApi || dockerHost;
+  if (explicit) return explicit;
+  const self = await api.client.call("GET", "/v1/agent/self");
+  const config = self.status === 200 ? parseWholeJson(self.body.toString("utf8")) : {};
+  const configured = getStringAt(config, "Stats.engine.address");
+  if (configured === "none")
+    throw new KvorumError(
+      "unavailable",
+      "the agent has no Docker Engine, and DOCKER_HOST is not set",
+    );
+  return configured || DEFAULT_DOCKER_HOST;
+}

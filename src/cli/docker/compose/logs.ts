@@ -1,0 +1,116 @@
+import { FrameReader } from "../../../lib/docker-client/index.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { ServiceRow } from "../../../model/index.ts";
+import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import type { DockerFlag } from "../flags.ts";
+import { LOG_PREFIX, SYSTEM_ERROR_STREAM } from "../service-logs.ts";
+import { getServiceKey, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { readNamespace } from "./workload-api.ts";
+
+export const LOG_FORMAT_FLAGS: readonly DockerFlag[] = [
+  { name: "no-log-prefix", kind: "bool", help: "Do not prefix lines with the replica's name" },
+  { name: "no-color", kind: "bool", help: "Accepted for compatibility; the output has no color" },
+];
+
+export const composeLogs: DockerCommand = {
+  usage: "compose logs [OPTIONS] [SERVICE...]",
+  help: "Print the logs of a project's tasks on all nodes",
+  flags: [
+    // After the command's name, -f means --follow.
+    ...PROJECT_FLAGS.map(({ short, ...flag }) => (short === "p" ? { ...flag, short } : flag)),
+    { name: "follow", short: "f", kind: "bool", help: "Follow log output" },
+    { name: "index", kind: "int", help: "Show only the replica with this number" },
+    {
+      name: "since",
+      kind: "string",
+      help: "Show logs since a timestamp, or a duration such as 42m",
+    },
+    {
+      name: "tail",
+      short: "n",
+      kind: "string",
+      help: "Number of lines to show from the end of each log",
+    },
+    { name: "timestamps", short: "t", kind: "bool", help: "Show timestamps" },
+    ...LOG_FORMAT_FLAGS,
+  ],
+  hasRawOutput: true,
+  minArgs: 0,
+  async run(call) {
+    const { name, services } = await readDeployedProject(call);
+    return (await printProjectLogs(call, name, services, { follow: call.flags.bool("follow") }))
+      ? 0
+      : 1;
+  },
+};
+
+interface LogOptions {
+  readonly follow: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** Prints the logs of services. Reports failures itself, and returns whether there was none. */
+export async function printProjectLogs(
+  call: DockerCommandContext,
+  project: string,
+  services: readonly ServiceRow[],
+  options: LogOptions,
+): Promise<boolean> {
+  const { api, flags, terminal } = call;
+  const width = Math.max(0, ...services.map((row) => getServiceKey(row).length + "-1".length));
+  const slots = new Map<string, number>();
+  const findSlot = async (taskId: string): Promise<number> => {
+    if (!slots.has(taskId)) {
+      slots.set(taskId, 0);
+      for (const { id, slot } of (await readNamespace(api, project)).tasks) slots.set(id, slot);
+    }
+    return slots.get(taskId) ?? 0;
+  };
+  const printService = async (row: ServiceRow): Promise<boolean> => {
+    const key = getServiceKey(row);
+    try {
+      for await (const line of readLogLines(call, row, options)) {
+        const [prefix = "", time = "", taskId = ""] = LOG_PREFIX.exec(line) ?? [];
+        const slot = await findSlot(taskId);
+        if (flags.has("index") && flags.int("index", 0) !== slot) continue;
+        const name = `${key}-${slot || taskId.slice(0, 6)}`.padEnd(width);
+        terminal.write(
+          `${flags.bool("no-log-prefix") ? "" : `${name}  | `}${time}${line.slice(prefix.length)}`,
+        );
+      }
+      return true;
+    } catch (error) {
+      if (options.signal?.aborted === true) return true;
+      terminal.error(`Failed to read the logs of ${key}: ${getErrorMessage(error)}`);
+      return false;
+    }
+  };
+  return (await Promise.all(services.map(printService))).every(Boolean);
+}
+
+async function* readLogLines(
+  { api, flags }: DockerCommandContext,
+  { id }: ServiceRow,
+  { follow, signal }: LogOptions,
+): AsyncGenerator<string> {
+  const query = {
+    stdout: 1,
+    stderr: 1,
+    details: 1,
+    follow: Number(follow),
+    timestamps: Number(flags.bool("timestamps")),
+    since: flags.string("since"),
+    tail: flags.string("tail", "all"),
+  };
+  const message = await api.open(`/services/${id}/logs`, query, signal);
+  if (message.statusCode !== 200) {
+    message.resume();
+    throw new Error(`status ${message.statusCode}`);
+  }
+  const frames = new FrameReader();
+  for await (const chunk of message)
+    for (const { stream, payload } of frames.take(chunk as Buffer)) {
+      if (stream === SYSTEM_ERROR_STREAM) throw new Error(payload.toString("utf8").trimEnd());
+      yield payload.toString("utf8");
+    }
+}

@@ -1,0 +1,120 @@
+import { readFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import {
+  type ComposeHost,
+  type Diagnostic,
+  findProjectName,
+  formatDiagnostic,
+  isProjectObject,
+  loadComposeProject,
+  type Project,
+  type ProjectOptions,
+  STACK_SERVICE_LABEL,
+  STDIN_PATH,
+} from "../../../api/compose/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import { toFileError } from "../../../lib/util/file-error.ts";
+import type { NamespaceContents, ServiceRow } from "../../../model/index.ts";
+import type { Terminal } from "../../command.ts";
+import type { DockerCommandContext } from "../command.ts";
+import type { DockerFlag } from "../flags.ts";
+import { readNamespace } from "./workload-api.ts";
+
+/** Flags of every `compose` command. They can also precede the command's name. */
+export const PROJECT_FLAGS: readonly DockerFlag[] = [
+  {
+    name: "file",
+    short: "f",
+    kind: "strings",
+    help: 'Compose file, or "-" for standard input. Later files override earlier ones',
+  },
+  {
+    name: "project-name",
+    short: "p",
+    kind: "string",
+    help: "Project name. Defaults to the name in the file, or that of its directory",
+  },
+  {
+    name: "project-directory",
+    kind: "string",
+    help: "Directory against which relative paths are resolved",
+  },
+  { name: "env-file", kind: "strings", help: "File to read variables from, instead of .env" },
+  { name: "profile", kind: "strings", help: "Enable the services of a profile" },
+  { name: "ansi", kind: "string", help: "Accepted for compatibility; the output is always plain" },
+  { name: "progress", kind: "string", help: 'Type of progress output: "quiet" omits it' },
+];
+
+export const DRY_RUN_FLAG: DockerFlag = {
+  name: "dry-run",
+  kind: "bool",
+  help: "Validate and print the changes without making them",
+};
+
+/** Gives the Compose loader access to this machine's files and to standard input. */
+export function createLocalHost(terminal: Terminal): ComposeHost {
+  return {
+    workingDirectory: process.cwd(),
+    env: { HOME: homedir(), ...terminal.env },
+    async readFile(path) {
+      if (path === STDIN_PATH) return terminal.input();
+      try {
+        return await readFile(path);
+      } catch (error) {
+        const code = error instanceof Error && "code" in error ? error.code : "";
+        // A directory named .env is usually a Python virtual environment.
+        if (code === "ENOENT" || (code === "EISDIR" && path.endsWith("/.env"))) return undefined;
+        throw toFileError(error, "open", path);
+      }
+    },
+  };
+}
+
+function getProjectOptions({ flags }: DockerCommandContext): ProjectOptions {
+  return {
+    files: flags.strings("file"),
+    envFiles: flags.strings("env-file"),
+    name: flags.string("project-name") || undefined,
+    directory: flags.string("project-directory") || undefined,
+  };
+}
+
+/** Loads the project that the flags select. The command's arguments are names of services. */
+export function loadProjectFromFlags(call: DockerCommandContext): Promise<Project> {
+  return loadComposeProject(createLocalHost(call.terminal), {
+    ...getProjectOptions(call),
+    profiles: call.flags.strings("profile"),
+    services: call.args,
+  });
+}
+
+export function printWarnings(terminal: Terminal, warnings: readonly Diagnostic[]): void {
+  for (const warning of warnings) terminal.error(formatDiagnostic(warning));
+}
+
+export interface DeployedProject {
+  readonly name: string;
+  readonly contents: NamespaceContents;
+  /** The services that the arguments name, or all of them. */
+  readonly services: readonly ServiceRow[];
+}
+
+/** Reads a project from the cluster. Its files need not be valid, and with `-p` need not exist. */
+export async function readDeployedProject(call: DockerCommandContext): Promise<DeployedProject> {
+  const name = await findProjectName(createLocalHost(call.terminal), getProjectOptions(call));
+  const contents = await readNamespace(call.api, name);
+  const all = contents.services
+    .filter((row) => isProjectObject(name, row))
+    .sort((a, b) => getServiceKey(a).localeCompare(getServiceKey(b), "en"));
+  const missing = call.args.find((key) => !all.some((row) => getServiceKey(row) === key));
+  if (missing !== undefined)
+    throw new BadRequestError(`no such service in the project ${name}: ${missing}`);
+  const isSelected = (row: ServiceRow): boolean =>
+    call.args.length === 0 || call.args.includes(getServiceKey(row));
+  return { name, contents, services: all.filter(isSelected) };
+}
+
+/** Returns the name that a service has in its Compose file. */
+export function getServiceKey({ spec }: ServiceRow): string {
+  return spec.Labels[STACK_SERVICE_LABEL] ?? spec.Name;
+}

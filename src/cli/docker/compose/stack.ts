@@ -1,0 +1,118 @@
+// The implementation of `stack deploy` and `stack config`.
+import {
+  formatProject,
+  formatUninterpolated,
+  loadStackProject,
+  planStack,
+  STACK_IMAGE_LABEL,
+  STACK_NAMESPACE_LABEL,
+  translateProject,
+  type Workload,
+} from "../../../api/compose/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import type { AppliedObject } from "../../../model/index.ts";
+import type { DockerCommandContext } from "../command.ts";
+import { waitForServiceConvergence } from "../converge.ts";
+import { getObjectAt, getStringAt } from "../json.ts";
+import { applyThroughEngineApi } from "./engine-apply.ts";
+import { type DeployedImage, type ImageOptions, resolveImages } from "./images.ts";
+import { createLocalHost, printWarnings } from "./project.ts";
+import {
+  applyRequest,
+  checkExternalNetworks,
+  printChanges,
+  WorkloadApiMissingError,
+} from "./workload-api.ts";
+
+function getFileNames({ flags }: DockerCommandContext): readonly string[] {
+  const files = flags.strings("compose-file").flatMap((list) => list.split(","));
+  if (files.length === 0)
+    throw new BadRequestError("Please specify a Compose file (with --compose-file)");
+  return files;
+}
+
+export async function printStackConfig(call: DockerCommandContext): Promise<void> {
+  const { flags, terminal } = call;
+  const host = createLocalHost(terminal);
+  if (flags.bool("skip-interpolation")) {
+    terminal.write(await formatUninterpolated(host, getFileNames(call)));
+    return;
+  }
+  const project = await loadStackProject(host, "", getFileNames(call), { isLenient: true });
+  printWarnings(terminal, project.warnings);
+  terminal.write(formatProject(project, "yaml"));
+}
+
+/** Deploys a stack and returns the exit code. */
+export async function deployStack(
+  call: DockerCommandContext,
+  name: string,
+  resolve: ImageOptions["resolve"],
+): Promise<number> {
+  const { api, flags, terminal } = call;
+  const workload = await translateProject(
+    await loadStackProject(createLocalHost(terminal), name, getFileNames(call)),
+  );
+  printWarnings(terminal, workload.warnings);
+  const deployed = await listDeployedServices(call, workload);
+  await checkExternalNetworks(api, workload);
+  const images = await resolveImages(call, workload, {
+    resolve,
+    build: "never",
+    sendsAuth: flags.bool("with-registry-auth"),
+    deployed: new Map(deployed.map(summarizeService)),
+  });
+  const wanted = new Set(workload.services.map(({ spec }) => spec.Name));
+  const unwanted = deployed
+    .map((row) => getStringAt(row, "Spec.Name"))
+    .filter((each) => !wanted.has(each));
+  const request = planStack(workload, images, flags.bool("prune") ? unwanted : []);
+  const { objects } = await applyRequest(api, request, workload).catch((error: unknown) => {
+    if (error instanceof WorkloadApiMissingError) return applyThroughEngineApi(api, request);
+    throw error;
+  });
+  printChanges(terminal, { objects: objects.map(toDockerProgress) });
+  if (flags.bool("detach", true)) return 0;
+  const progress = flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal;
+  let code = 0;
+  for (const { kind, action, id } of objects)
+    if (kind === "service" && action !== "remove" && code === 0)
+      code = await waitForServiceConvergence(api, id, progress);
+  return code;
+}
+
+/** Lists the stack's services. Throws if a service outside the stack has one of its names. */
+async function listDeployedServices(
+  { api }: DockerCommandContext,
+  { project, services }: Workload,
+): Promise<readonly JsonObject[]> {
+  const all = await api.list("/services");
+  const isOwn = (row: JsonObject): boolean =>
+    getObjectAt(row, "Spec.Labels")[STACK_NAMESPACE_LABEL] === project.name;
+  const foreign = new Set(
+    all.filter((row) => !isOwn(row)).map((row) => getStringAt(row, "Spec.Name")),
+  );
+  const conflict = services.find(({ spec }) => foreign.has(spec.Name));
+  if (conflict !== undefined)
+    throw new BadRequestError(
+      `The service ${conflict.spec.Name} exists, but is not part of the stack`,
+    );
+  return all.filter(isOwn);
+}
+
+function summarizeService(row: JsonObject): [string, DeployedImage] {
+  const tag = String(getObjectAt(row, "Spec.Labels")[STACK_IMAGE_LABEL] ?? "");
+  return [
+    getStringAt(row, "Spec.Name"),
+    { tag, reference: getStringAt(row, "Spec.TaskTemplate.ContainerSpec.Image") },
+  ];
+}
+
+/** Like docker stack, reports every existing service as updated, together with its ID. */
+function toDockerProgress(object: AppliedObject): AppliedObject {
+  const { kind, action, name, id } = object;
+  return kind === "service" && (action === "update" || action === "unchanged")
+    ? { ...object, action: "update", name: `${name} (id: ${id})` }
+    : object;
+}

@@ -1,0 +1,211 @@
+import {
+  isProjectObject,
+  type Project,
+  planCleanup,
+  planUp,
+  STACK_IMAGE_LABEL,
+  translateProject,
+} from "../../../api/compose/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { ApplyRequest } from "../../../model/index.ts";
+import type { Flags } from "../../flags.ts";
+import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import type { DockerFlag } from "../flags.ts";
+import { getStringAt } from "../json.ts";
+import { attachToProject } from "./attach.ts";
+import { resolveImages } from "./images.ts";
+import { LOG_FORMAT_FLAGS } from "./logs.ts";
+import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
+import { waitForServices } from "./wait.ts";
+import {
+  applyRequest,
+  checkExternalNetworks,
+  printChanges,
+  readNamespace,
+} from "./workload-api.ts";
+
+const FLAGS: readonly DockerFlag[] = [
+  {
+    name: "detach",
+    short: "d",
+    kind: "bool",
+    help: "Return once every service has started, instead of following the logs",
+  },
+  {
+    name: "wait",
+    kind: "bool",
+    help: "Return once every service is healthy and fully updated. Implies --detach",
+  },
+  {
+    name: "wait-timeout",
+    kind: "int",
+    help: "Fail if waiting takes longer than this many seconds",
+  },
+  { name: "build", kind: "bool", help: "Build images even if they exist" },
+  { name: "no-build", kind: "bool", help: "Do not build missing images" },
+  { name: "quiet-build", kind: "bool", help: "Suppress the build output" },
+  {
+    name: "pull",
+    kind: "string",
+    help: 'Resolve tags to digests: "always" (default), "missing" for changed tags only, or "never"',
+  },
+  {
+    name: "quiet-pull",
+    kind: "bool",
+    help: "Accepted for compatibility; the nodes pull the images",
+  },
+  {
+    name: "with-registry-auth",
+    kind: "bool",
+    help: "Send registry credentials to the nodes (default true)",
+  },
+  { name: "force-recreate", kind: "bool", help: "Replace tasks even if nothing changed" },
+  { name: "no-recreate", kind: "bool", help: "Do not change existing services" },
+  { name: "no-deps", kind: "bool", help: "Do not deploy the dependencies of the named services" },
+  { name: "no-start", kind: "bool", help: "Create the services without running tasks" },
+  { name: "remove-orphans", kind: "bool", help: "Remove services that the files no longer define" },
+  { name: "scale", kind: "strings", help: "Override a number of replicas: SERVICE=NUMBER" },
+  { name: "abort-on-container-exit", kind: "bool", help: "Stop the project when a task exits" },
+  { name: "abort-on-container-failure", kind: "bool", help: "Stop the project when a task fails" },
+  {
+    name: "exit-code-from",
+    kind: "string",
+    help: "Stop the project when this service exits, and return its exit code",
+  },
+  { name: "attach", kind: "strings", help: "Follow the logs of only these services" },
+  { name: "no-attach", kind: "strings", help: "Do not follow the logs of these services" },
+  { name: "timestamps", kind: "bool", help: "Show timestamps" },
+  { name: "yes", short: "y", kind: "bool", help: "Accepted for compatibility; nothing prompts" },
+];
+
+const CONFLICTING_FLAGS = [
+  ["build", "no-build"],
+  ["force-recreate", "no-recreate"],
+  ["wait", "no-start"],
+  ...["abort-on-container-exit", "abort-on-container-failure", "exit-code-from", "attach"].flatMap(
+    (name) => [
+      ["detach", name],
+      ["wait", name],
+    ],
+  ),
+];
+const RESOLVE_MODES = new Map([
+  ["always", "always"],
+  ["policy", "always"],
+  ["missing", "changed"],
+  ["never", "never"],
+] as const);
+
+export const composeUp: DockerCommand = {
+  usage: "compose up [OPTIONS] [SERVICE...]",
+  help: "Create or update the services of a project\n\nWithout --detach, the command follows the logs, and an interrupt stops the services.",
+  flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS, ...LOG_FORMAT_FLAGS],
+  minArgs: 0,
+  async run(call) {
+    const { api, flags } = call;
+    const conflict = CONFLICTING_FLAGS.find((names) => names.every((name) => flags.has(name)));
+    if (conflict !== undefined)
+      throw new BadRequestError(`--${conflict.join(" and --")} cannot be combined`);
+    const isQuiet = flags.string("progress") === "quiet";
+    const terminal = isQuiet ? { ...call.terminal, print: () => undefined } : call.terminal;
+    const project = await loadProjectFromFlags(call);
+    const request = await deployProject({ ...call, terminal }, project);
+    if (flags.bool("dry-run") || flags.bool("no-start")) return 0;
+    const cleanup = planCleanup(project.name, await readNamespace(api, project.name));
+    if (cleanup.remove?.length) printChanges(terminal, await applyRequest(api, cleanup));
+    if (!flags.bool("detach") && !flags.bool("wait"))
+      return attachToProject(call, project, request);
+    return waitForServices(api, terminal, {
+      project: project.name,
+      services: (request.services ?? []).map(({ Name }) => Name),
+      goal: flags.bool("wait") ? "ready" : "started",
+      timeoutMs: flags.int("wait-timeout", 0) * 1000,
+    });
+  },
+};
+
+/** Builds and resolves the images, applies the project in one request, and returns that request. */
+async function deployProject(call: DockerCommandContext, project: Project): Promise<ApplyRequest> {
+  const { api, flags, terminal, args } = call;
+  const isDryRun = flags.bool("dry-run");
+  const [, resolve] =
+    [...RESOLVE_MODES].find(([name]) => name === flags.string("pull", "always")) ?? [];
+  if (resolve === undefined) throw new BadRequestError("--pull must be always, missing or never");
+  for (const key of [
+    flags.string("exit-code-from"),
+    ...flags.strings("attach"),
+    ...flags.strings("no-attach"),
+  ])
+    if (key !== "") checkServiceExists(project, key);
+  const workload = await translateProject(project, {
+    services: args,
+    skipsDependencies: flags.bool("no-deps"),
+    scale: parseScale(flags, project),
+  });
+  printWarnings(terminal, workload.warnings);
+  if (workload.services.length === 0)
+    throw new BadRequestError("No service is selected; define one, or enable one with --profile");
+  const current = await readNamespace(api, project.name);
+  await checkExternalNetworks(api, workload);
+  const images = await resolveImages(call, workload, {
+    resolve,
+    build: flags.bool("build") ? "always" : flags.bool("no-build") ? "never" : "missing",
+    sendsAuth: flags.bool("with-registry-auth", true),
+    isDryRun,
+    isQuiet: flags.bool("quiet-build"),
+    deployed: new Map(
+      current.services.map(({ spec }) => [
+        spec.Name,
+        {
+          tag: spec.Labels[STACK_IMAGE_LABEL] ?? "",
+          reference: spec.TaskTemplate.ContainerSpec?.Image ?? "",
+        },
+      ]),
+    ),
+  });
+  const nodes = await api.list("/nodes");
+  const id = getStringAt(await api.object("/info"), "Swarm.NodeID");
+  const local = nodes.find((node) => getStringAt(node, "ID") === id);
+  const { request, warnings } = planUp(workload, {
+    current: {
+      ...current,
+      services: current.services.filter((row) => isProjectObject(project.name, row)),
+    },
+    images,
+    localNode: { id, name: getStringAt(local, "Description.Hostname") || id },
+    nodeCount: nodes.length,
+    recreate: flags.bool("force-recreate")
+      ? "always"
+      : flags.bool("no-recreate")
+        ? "never"
+        : "changed",
+    removesOrphans:
+      flags.bool("remove-orphans") ||
+      /^(1|true)$/i.test(project.variables["COMPOSE_REMOVE_ORPHANS"] ?? ""),
+    isSuspended: flags.bool("no-start"),
+  });
+  printWarnings(terminal, warnings);
+  printChanges(
+    terminal,
+    await applyRequest(api, { ...request, dryRun: isDryRun }, workload),
+    isDryRun,
+  );
+  return request;
+}
+
+function parseScale(flags: Flags, project: Project): ReadonlyMap<string, number> {
+  return new Map(
+    flags.strings("scale").map((text) => {
+      const [, key, count] = /^(.+)=(\d{1,9})$/.exec(text) ?? [];
+      if (key === undefined)
+        throw new BadRequestError(`--scale must be SERVICE=NUMBER, not ${JSON.stringify(text)}`);
+      checkServiceExists(project, key);
+      return [key, Number(count)];
+    }),
+  );
+}
+
+function checkServiceExists({ document }: Project, key: string): void {
+  if (!Object.hasOwn(document.services ?? {}, key))
+    throw new BadRequestError(`no such service: ${key}`);
+}

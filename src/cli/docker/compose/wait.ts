@@ -1,0 +1,116 @@
+import { pause } from "../../../api/client/index.ts";
+import { getServiceProgress, type ServiceProgress } from "../../../api/compose/index.ts";
+import { realClock } from "../../../lib/platform/index.ts";
+import type { NamespaceContents, ServiceRow } from "../../../model/index.ts";
+import type { Terminal } from "../../command.ts";
+import type { EngineApi } from "../engine-api.ts";
+import { getServiceKey } from "./project.ts";
+import { readNamespace } from "./workload-api.ts";
+
+export const POLL_INTERVAL_MS = 250;
+/** How long no node may fit a task before `up --detach` stops waiting for it. */
+const BLOCKED_GRACE_MS = 1_500;
+
+interface WaitOptions {
+  readonly project: string;
+  /** Names of the services in the cluster. */
+  readonly services: readonly string[];
+  readonly goal: "started" | "ready";
+  /** 0 waits indefinitely. */
+  readonly timeoutMs: number;
+}
+
+export interface ServiceState extends ServiceProgress {
+  readonly row: ServiceRow;
+}
+
+export function listServiceStates(
+  { services, tasks }: NamespaceContents,
+  names: readonly string[],
+): ServiceState[] {
+  return names
+    .flatMap((name) => services.filter(({ spec }) => spec.Name === name))
+    .map((row) => ({ row, ...getServiceProgress(row, tasks) }));
+}
+
+/** Prints the progress of services until all have reached the goal. Returns the exit code. */
+export async function waitForServices(
+  api: EngineApi,
+  terminal: Terminal,
+  options: WaitOptions,
+): Promise<number> {
+  const { project, goal, timeoutMs } = options;
+  const reported = new Map<string, string>();
+  const start = realClock.now();
+  let lastActive = start;
+  for (;;) {
+    const states = listServiceStates(await readNamespace(api, project), options.services);
+    for (const { row, state } of states) {
+      if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
+        terminal.print(`Service ${row.spec.Name} ${state === "ready" ? "is running" : state}`);
+      reported.set(row.id, state);
+    }
+    const failed = states.find((each) => hasFailed(each, states, goal));
+    if (failed !== undefined) {
+      const hint = `see kvorum compose logs ${getServiceKey(failed.row)}`;
+      terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}; ${hint}`);
+      return 1;
+    }
+    const waiting = states.filter((each) => !hasReachedGoal(each, goal));
+    if (waiting.length === 0) return 0;
+    const now = realClock.now();
+    if (!waiting.every((each) => isStalled(each, states))) lastActive = now;
+    const hasTimedOut = timeoutMs > 0 && now - start >= timeoutMs;
+    if (hasTimedOut || (goal === "started" && now - lastActive >= BLOCKED_GRACE_MS)) {
+      for (const { row, detail } of waiting)
+        terminal.error(
+          `${hasTimedOut ? "Timed out" : "Warning"}: ${row.spec.Name} is not ${goal} yet: ${detail || `see kvorum why ${row.spec.Name}`}`,
+        );
+      return hasTimedOut ? 1 : 0;
+    }
+    await pause(POLL_INTERVAL_MS);
+  }
+}
+
+function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"]): boolean {
+  if (row.spec.Labels["kvorum.schedule"] !== undefined) return true;
+  return (
+    state === "ready" ||
+    state === "completed" ||
+    (goal === "started" && (state === "started" || state === "failed"))
+  );
+}
+
+/**
+ * Reports whether waiting is pointless. As in docker compose, a container that starts and then
+ * fails is an error only with `--wait`, or if another service waits for it.
+ */
+export function hasFailed(
+  { row, state, lastExit }: ServiceState,
+  all: readonly ServiceState[],
+  goal: WaitOptions["goal"],
+): boolean {
+  if (state === "ready" || state === "completed") return false;
+  if (lastExit?.status.state === "rejected")
+    return state === "failed" || (lastExit.restarts?.count ?? 0) >= 2;
+  const isAwaited = all.some(({ row: other }) =>
+    other.spec.DependsOn?.some(
+      ({ Service, Condition, Optional }) =>
+        Service === row.spec.Name && Condition !== "started" && !Optional,
+    ),
+  );
+  const keepsFailing =
+    state === "failed" ||
+    (lastExit?.status.state === "failed" && (lastExit.restarts?.count ?? 0) >= 2);
+  return keepsFailing && (goal === "ready" || isAwaited);
+}
+
+/** Reports whether a service has no suitable node, or waits for a service that has none. */
+function isStalled({ row, state }: ServiceState, all: readonly ServiceState[]): boolean {
+  const dependencies = (row.spec.DependsOn ?? []).flatMap(({ Service }) =>
+    all.filter((other) => other.row.spec.Name === Service && !hasReachedGoal(other, "ready")),
+  );
+  if (dependencies.length > 0)
+    return dependencies.some((other) => other.state === "blocked" || other.state === "pending");
+  return state === "blocked";
+}

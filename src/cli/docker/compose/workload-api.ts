@@ -1,0 +1,97 @@
+// Calls the agent's typed workload API.
+import { createComposeError, locateFailure, type Workload } from "../../../api/compose/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import {
+  type ApplyRequest,
+  type ApplyResult,
+  ControlError,
+  type ControlFailure,
+  type NamespaceContents,
+} from "../../../model/index.ts";
+import type { Terminal } from "../../command.ts";
+import type { EngineApi } from "../engine-api.ts";
+import { getStringAt } from "../json.ts";
+
+/** The endpoint is a Docker Engine API, or an agent or leader that predates the workload API. */
+export class WorkloadApiMissingError extends KvorumError {
+  override readonly name = "WorkloadApiMissingError";
+
+  constructor() {
+    super(
+      "unavailable",
+      "This command requires the HTTP API of a current agent. Omit --engine-api, and upgrade the agent and all servers",
+    );
+  }
+}
+
+async function callWorkloadApi<T>(api: EngineApi, path: string, body?: object): Promise<T> {
+  const response = await api.client.call(
+    body === undefined ? "GET" : "POST",
+    `/v1/workload/${path}`,
+    body === undefined ? {} : { body: JSON.stringify(body) },
+  );
+  const text = response.body.toString("utf8");
+  if (response.status === 200) return JSON.parse(text) as T;
+  const isJson = response.headers["content-type"]?.startsWith("application/json") === true;
+  const failure = isJson ? (JSON.parse(text) as Partial<ControlFailure>) : {};
+  if (failure.code !== undefined)
+    throw new ControlError(failure.code, failure.message ?? "", failure.object);
+  if ([404, 501].includes(response.status)) throw new WorkloadApiMissingError();
+  throw new KvorumError("unavailable", `Error response from the agent: ${text.trim()}`);
+}
+
+export function readNamespace(api: EngineApi, name: string): Promise<NamespaceContents> {
+  return callWorkloadApi(api, `namespace/${encodeURIComponent(name)}`);
+}
+
+/** Applies a request entirely or not at all. With `workload`, a rejection names file and line. */
+export async function applyRequest(
+  api: EngineApi,
+  request: ApplyRequest,
+  workload?: Workload,
+): Promise<ApplyResult> {
+  try {
+    return await callWorkloadApi(api, "apply", request);
+  } catch (error) {
+    if (error instanceof ControlError && workload !== undefined)
+      throw locateFailure(workload, error.failure);
+    throw error;
+  }
+}
+
+/** Throws a `ComposeError` unless every external network exists in the cluster. */
+export async function checkExternalNetworks(
+  api: EngineApi,
+  { externalNetworks }: Workload,
+): Promise<void> {
+  if (externalNetworks.length === 0) return;
+  const networks = await api.list("/networks");
+  for (const { name, at } of externalNetworks) {
+    const scopes = networks
+      .filter((network) => getStringAt(network, "Name") === name)
+      .map((network) => getStringAt(network, "Scope"));
+    if (scopes.includes("swarm")) continue;
+    const reason = scopes.length === 0 ? "does not exist" : "has local scope";
+    throw createComposeError(
+      at,
+      `the external network ${name} ${reason}; create it first with network create --driver overlay`,
+    );
+  }
+}
+
+const PROGRESS_VERBS = {
+  create: "Creating",
+  update: "Updating",
+  replace: "Replacing",
+  remove: "Removing",
+};
+
+/** Prints a line for each change, and the leader's warnings. */
+export function printChanges(terminal: Terminal, { objects }: ApplyResult, isDryRun = false): void {
+  for (const { action, kind, name, warnings } of objects) {
+    if (action !== "unchanged")
+      terminal.print(`${isDryRun ? `Would ${action}` : PROGRESS_VERBS[action]} ${kind} ${name}`);
+    else if (kind === "service") terminal.print(`Service ${name} is up to date`);
+    for (const warning of warnings) terminal.error(`Warning: ${kind} ${name}: ${warning}`);
+  }
+}

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import {
+  ComposeError,
+  createMemoryHost,
+  formatDiagnostic,
+  loadComposeProject,
+  loadStackProject,
+  translateProject,
+  type Workload,
+} from "../../../../src/api/compose/index.ts";
+import type { ContainerSpec, ServiceSpec } from "../../../../src/model/index.ts";
+
+export type Files = Readonly<Record<string, string>>;
+export const DIRECTORY = "/srv/shop";
+
+/** Returns a file with one service, `app`. The first of the lines is line 4. */
+export function app(...lines: readonly string[]): string {
+  return `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
+}
+
+/** Translates files as docker compose reads them. A string is the contents of compose.yaml. */
+export async function readCompose(
+  files: Files | string,
+  env: Files = {},
+  options: Parameters<typeof loadComposeProject>[1] = {},
+): Promise<Workload> {
+  const all = typeof files === "string" ? { "compose.yaml": files } : files;
+  const project = await loadComposeProject(createMemoryHost(DIRECTORY, all, env), options);
+  return translateProject(project, options);
+}
+
+/** Translates the YAML files among `files`, in order, as docker stack reads them. */
+export async function readStack(files: Files | string, env: Files = {}): Promise<Workload> {
+  const all = typeof files === "string" ? { "compose.yaml": files } : files;
+  const names = Object.keys(all).filter((name) => name.endsWith(".yaml"));
+  return translateProject(
+    await loadStackProject(createMemoryHost(DIRECTORY, all, env), "shop", names),
+  );
+}
+
+export function getSpec({ services }: Workload, key = "app"): ServiceSpec {
+  return services.find((service) => service.key === key)?.spec ?? assert.fail(`no service ${key}`);
+}
+
+export function getContainer(workload: Workload, key = "app"): ContainerSpec {
+  return getSpec(workload, key).TaskTemplate.ContainerSpec ?? {};
+}
+
+export function getWarnings({ warnings }: Pick<Workload, "warnings">): string {
+  return warnings.map(formatDiagnostic).join("\n");
+}
+
+/** Returns the message of the `ComposeError` that a promise rejects with. */
+export async function getErrors(result: Promise<unknown>): Promise<string> {
+  const error = await result.then(
+    () => undefined,
+    (reason: unknown) => reason,
+  );
+  assert.ok(error instanceof ComposeError, `expected a ComposeError, got ${error}`);
+  return error.message;
+}

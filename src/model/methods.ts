@@ -440,6 +440,7 @@ export const RPC_METHODS = {
       busy: list(text),
       closed: optional(pairs),
       partial: optional(flag),
+      extended: optional(flag),
       nodesDigest: optional(text),
       waitMs: finite,
     },
@@ -469,7 +470,7 @@ export const RPC_METHODS = {
    * specific one. Rejects with `bad-request` and the reason on failure.
    */
   "Swarm.Attach": defineWriteMethod(
-    { nodeId: text, networkId: text, address: text },
+    { nodeId: text, networkId: text, address: text, isNode: optional(flag) },
     returns<{ readonly address: string }>(),
   ),
   /** Sets the names under which an attached container can be discovered. */

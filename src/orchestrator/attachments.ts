@@ -1,6 +1,6 @@
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
-import type { AttachedContainer } from "../model/index.ts";
+import type { AttachedContainer, NetworkRow } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { Controllers } from "./controllers.ts";
 import { MAX_REPORT_ATTEMPTS } from "./limits.ts";
@@ -27,9 +27,11 @@ export class NetworkAttachmentManager {
    * Allocates an address and returns it with its prefix length. Rejects with `bad-request` and a
    * user-facing reason.
    */
-  async attach({ nodeId, networkId, address }: Request): Promise<string> {
+  async attach(request: Request & { readonly isNode?: boolean | undefined }): Promise<string> {
+    const { nodeId, networkId, address, isNode } = request;
     const network = this.#context.view().networks.get(networkId);
     if (network === undefined) throw new BadRequestError(`network ${networkId} not found`);
+    if (isNode === true) return this.#attachNode(nodeId, network);
     const { Name, Attachable } = network.spec;
     if (!Attachable) throw new BadRequestError(`network ${Name} not manually attachable`);
     const { networks } = this.#controllers;
@@ -53,6 +55,25 @@ export class NetworkAttachmentManager {
       return allocated;
     } catch (error) {
       networks.mark(networkId, allocation.addresses, false);
+      throw error;
+    }
+  }
+
+  /** Returns the node's own IPv4 address on any overlay network, allocating it if necessary. */
+  async #attachNode(nodeId: string, { id, containers = [] }: NetworkRow): Promise<string> {
+    const existing = containers.find((one) => one.isNode && one.nodeId === nodeId);
+    if (existing !== undefined) return existing.address;
+    const { networks } = this.#controllers;
+    const allocation = networks.allocate(id);
+    if ("error" in allocation) throw new BadRequestError(allocation.error);
+    const address = allocation.addresses.find((one) => !one.includes(":")) ?? "";
+    const unused = allocation.addresses.filter((one) => one !== address);
+    networks.mark(id, unused, false);
+    try {
+      await this.#change(id, (others) => [...others, { nodeId, address, isNode: true }]);
+      return address;
+    } catch (error) {
+      networks.mark(id, [address], false);
       throw error;
     }
   }

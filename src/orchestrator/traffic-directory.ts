@@ -84,6 +84,7 @@ export class RoutingTablePublisher {
     busy,
     closed = {},
     partial = false,
+    extended = false,
     nodesDigest,
     waitMs,
   }: TrafficRequest): Promise<TrafficChanges> {
@@ -120,9 +121,13 @@ export class RoutingTablePublisher {
       });
     }
     const addresses = nodes();
+    const { ingress, ...changes } = this.#table.since(known, { partial, extended });
+    // Only current members of the cluster receive private keys.
+    const isMember = this.#context.view().nodes.get(nodeId) !== undefined;
     return {
       seen: `${this.#epochId}/${this.#table.version}`,
-      ...this.#table.since(known, partial),
+      ...changes,
+      ...(ingress && { ingress: isMember ? ingress : { ...ingress, certificates: [] } }),
       ...(addresses && { nodes: addresses }),
     };
   }

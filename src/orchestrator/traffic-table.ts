@@ -1,27 +1,31 @@
 import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
-import { BadRequestError } from "../lib/util/errors.ts";
 import {
-  expandContainerSpec,
-  isOnLostEngine,
-  type NodeRow,
+  ENDPOINT_NETWORK,
+  type EndpointRow,
+  type ServiceEndpointSpec,
   type ServiceRow,
   type TaskRow,
   type TrafficChanges,
   type TrafficService,
   type TrafficTask,
-  taskName,
 } from "../model/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "./plan/index.ts";
+import { hasEnded } from "./plan/index.ts";
+import { isRoutable, toEndpointBackend, toServiceBackend } from "./traffic-backends.ts";
 import { TrafficHistory } from "./traffic-history.ts";
+import { IngressResolver } from "./traffic-routes.ts";
 
 /** Prefix of the service labels that control port publishing. */
 const PUBLISH_LABELS = "kvorum.publish.";
+/** Stands for the ingress configuration in the history. It is not a valid object ID. */
+const INGRESS_ID = "/ingress";
 
 type Head = Omit<TrafficService, "tasks">;
+type Changes = Omit<TrafficChanges, "seen">;
 
+/** A service or an endpoint. */
 interface Entry {
   head: Head;
   readonly tasks: Map<string, TrafficTask>;
@@ -29,12 +33,21 @@ interface Entry {
   service: TrafficService | undefined;
 }
 
+/** The response formats that a node supports. See `TrafficRequest`. */
+export interface TrafficFormat {
+  readonly partial: boolean;
+  readonly extended: boolean;
+}
+
 /**
- * The versioned routing table of service backends, from which nodes fetch only what changed. It is
- * updated incrementally by diffing views of the store.
+ * The versioned routing table of services, endpoints and routes, from which nodes fetch only what
+ * changed. It is updated incrementally by diffing views of the store.
  */
 export class TrafficTable {
   readonly #entries = new Map<string, Entry>();
+  /** Endpoint specs by namespace and ID. */
+  readonly #endpoints = new Map<string | undefined, Map<string, ServiceEndpointSpec>>();
+  readonly #routes = new IngressResolver();
   readonly #history = new TrafficHistory();
   /**
    * Maps each draining task to the table version that removed it. These tasks get no traffic,
@@ -42,8 +55,10 @@ export class TrafficTable {
    */
   readonly #leaving = new Map<string, number>();
   /** Responses cached by version, since most nodes request the same one. */
-  readonly #responses = new Map<string, Omit<TrafficChanges, "seen">>();
+  readonly #responses = new Map<string, Changes>();
   #view: SwarmView | undefined;
+  /** ID of the network that endpoints use, or empty if it does not exist. */
+  #networkId = "";
 
   get version(): number {
     return this.#history.version;
@@ -54,23 +69,74 @@ export class TrafficTable {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
+    this.#applyRouteChanges(before, view);
     for (const { key } of diffTrees(
       before?.services ?? new CowTree<ServiceRow>().freeze(),
       view.services,
     ))
       this.#readService(view, key);
+    this.#applyEndpointChanges(before, view);
     // On the first call, tasks were loaded with their services. Scanning them again would block a
     // new leader for seconds.
     if (before !== undefined) this.#applyTaskChanges(before, view);
     this.#commit();
   }
 
+  #applyRouteChanges(before: SwarmView | undefined, view: SwarmView): void {
+    const { ingress, backendIds } = this.#routes;
+    this.#routes.applyView(before, view);
+    if (this.#routes.ingress === ingress) return;
+    this.#history.add(INGRESS_ID, undefined);
+    for (const id of [...backendIds, ...this.#routes.backendIds])
+      if (view.services.get(id) !== undefined) this.#readService(view, id);
+  }
+
+  #applyEndpointChanges(before: SwarmView | undefined, view: SwarmView): void {
+    const changed = new Map<string, EndpointRow>();
+    const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
+    for (const { key, before: old, after } of diffTrees(oldEndpoints, view.endpoints)) {
+      if (old !== undefined) this.#removeEndpoint(old);
+      if (after !== undefined) changed.set(key, after);
+    }
+    const networkId = view.idOf("networks", ENDPOINT_NETWORK) ?? "";
+    if (networkId !== this.#networkId)
+      for (const [id, row] of view.endpoints.entries()) changed.set(id, row);
+    this.#networkId = networkId;
+    if (changed.size === 0) return;
+    const namespaces = new Set([...changed.values()].map(({ spec }) => spec.Namespace));
+    const candidates = [...view.tasks.entries()]
+      .map(([, task]) => task)
+      .filter((task) => namespaces.has(task.spec.Namespace) && !this.#leaving.has(task.id));
+    for (const row of changed.values()) this.#addEndpoint(view, row, candidates);
+  }
+
+  #addEndpoint(view: SwarmView, row: EndpointRow, candidates: readonly TaskRow[]): void {
+    const { id, spec } = row;
+    const networkId = this.#networkId;
+    const siblings = this.#endpoints.get(spec.Namespace) ?? new Map<string, ServiceEndpointSpec>();
+    this.#endpoints.set(spec.Namespace, siblings.set(id, spec));
+    const tasks = candidates.flatMap(
+      (task) => toEndpointBackend(view, task, { spec, networkId }) ?? [],
+    );
+    this.#entries.set(id, createEntry(toEndpointHead(row, networkId), tasks));
+    this.#history.add(id, undefined);
+  }
+
+  #removeEndpoint({ id, spec }: EndpointRow): void {
+    const siblings = this.#endpoints.get(spec.Namespace);
+    siblings?.delete(id);
+    if (siblings?.size === 0) this.#endpoints.delete(spec.Namespace);
+    this.#entries.delete(id);
+    this.#history.add(id, undefined);
+  }
+
   #applyTaskChanges(before: SwarmView, view: SwarmView): void {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
       if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
-      const { serviceId = "" } = after ?? old ?? {};
-      if (this.#entries.has(serviceId) && (isRoutable(old) || isRoutable(after)))
-        this.#setTask(serviceId, key, toBackend(view, after));
+      if (after === undefined && old !== undefined) this.#removeTask(old);
+      else if (after === undefined) continue;
+      else if (isRoutable(old) || isRoutable(after) || this.#endpoints.size > 0)
+        this.#readTask(view, after);
     }
     for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
       const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
@@ -80,8 +146,7 @@ export class TrafficTable {
         old?.status.address === after?.status.address
       )
         continue;
-      for (const task of view.tasksOfNode(key))
-        this.#setTask(task.serviceId, task.id, toBackend(view, task));
+      for (const task of view.tasksOfNode(key)) this.#readTask(view, task);
     }
   }
 
@@ -91,37 +156,42 @@ export class TrafficTable {
     if (task === undefined || hasEnded(task)) return 0;
     const known = this.#leaving.get(taskId);
     if (known !== undefined) return known;
-    this.#setTask(task.serviceId, taskId, undefined);
+    this.#removeTask(task);
     this.#commit();
     // The task may have been removed earlier. Either way, the current version excludes it.
-    const version = this.#entries.has(task.serviceId) ? this.version : 0;
+    const isListed = this.#entries.has(task.serviceId) || this.#endpoints.has(task.spec.Namespace);
+    const version = isListed ? this.version : 0;
     this.#leaving.set(taskId, version);
     return version;
   }
 
-  /**
-   * Returns the changes since a version, or everything for 0. With `partial`, existing services
-   * list only their changed tasks.
-   */
-  since(version: number, partial: boolean): Omit<TrafficChanges, "seen"> {
-    const key = `${version} ${partial}`;
-    const response = this.#responses.get(key) ?? this.#since(version, partial);
-    this.#responses.set(key, response);
+  /** Returns the changes since a version, or everything for 0. */
+  since(version: number, { partial, extended }: TrafficFormat): Changes {
+    const key = `${version} ${partial} ${extended}`;
+    let response = this.#responses.get(key);
+    if (response === undefined) {
+      const changes = this.#since(version, partial);
+      response = extended ? changes : this.#omitExtensions(changes);
+      this.#responses.set(key, response);
+    }
     return response;
   }
 
-  #since(version: number, partial: boolean): Omit<TrafficChanges, "seen"> {
+  #since(version: number, partial: boolean): Changes {
     const changes = version === 0 ? undefined : this.#history.since(version);
+    const { ingress } = this.#routes;
     if (changes === undefined)
       return {
         whole: true,
         services: [...this.#entries.values()].map(toTrafficService),
         removed: [],
+        ingress,
       };
     const services: TrafficService[] = [];
     const removed: string[] = [];
     const changed: NonNullable<TrafficChanges["changed"]>[number][] = [];
     for (const [id, tasks] of changes) {
+      if (id === INGRESS_ID) continue;
       const entry = this.#entries.get(id);
       if (entry === undefined) removed.push(id);
       else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
@@ -135,34 +205,68 @@ export class TrafficTable {
         changed.push({ id, tasks: present, gone });
       }
     }
-    return { whole: false, services, removed, ...(partial ? { changed } : {}) };
+    return {
+      whole: false,
+      services,
+      removed,
+      ...(partial && { changed }),
+      ...(changes.has(INGRESS_ID) && { ingress }),
+    };
+  }
+
+  /**
+   * Removes what an older agent would misread: it would treat an endpoint as a service, and open a
+   * port that is limited to one address on all addresses.
+   */
+  #omitExtensions({ ingress: _ingress, changed, ...changes }: Changes): Changes {
+    const isService = ({ id }: { readonly id: string }): boolean =>
+      this.#entries.get(id)?.head.endpoint === undefined;
+    const services = changes.services.filter(isService).map((service) => ({
+      ...service,
+      ports: service.ports.filter(({ HostIp }) => HostIp === undefined),
+    }));
+    return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
   }
 
   #readService(view: SwarmView, id: string): void {
-    const head = toServiceHead(view.services.get(id));
+    const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
     const entry = this.#entries.get(id);
     if (deepEqual(entry?.head, head)) return;
     this.#history.add(id, undefined);
     if (head === undefined) this.#entries.delete(id);
     else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
     else {
-      const tasks = view.tasksOfService(id).flatMap((task): [string, TrafficTask][] => {
-        const backend = this.#leaving.has(task.id) ? undefined : toBackend(view, task);
-        return backend === undefined ? [] : [[task.id, backend]];
-      });
-      this.#entries.set(id, { head, tasks: new Map(tasks), service: undefined });
+      const tasks = view
+        .tasksOfService(id)
+        .filter((task) => !this.#leaving.has(task.id))
+        .flatMap((task) => toServiceBackend(view, task) ?? []);
+      this.#entries.set(id, createEntry(head, tasks));
     }
   }
 
-  /** Sets a task's backend, or removes it if `undefined`. */
-  #setTask(serviceId: string, taskId: string, backend: TrafficTask | undefined): void {
-    const entry = this.#entries.get(serviceId);
-    const task = this.#leaving.has(taskId) ? undefined : backend;
+  /** Updates a task in its service and in the endpoints of its namespace. */
+  #readTask(view: SwarmView, task: TaskRow): void {
+    if (this.#leaving.has(task.id)) return;
+    if (this.#entries.has(task.serviceId))
+      this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));
+    const networkId = this.#networkId;
+    for (const [id, spec] of this.#endpoints.get(task.spec.Namespace) ?? [])
+      this.#setTask(id, task.id, toEndpointBackend(view, task, { spec, networkId }));
+  }
+
+  #removeTask({ id: taskId, serviceId, spec }: TaskRow): void {
+    for (const id of [serviceId, ...(this.#endpoints.get(spec.Namespace)?.keys() ?? [])])
+      this.#setTask(id, taskId, undefined);
+  }
+
+  /** Sets a task's backend in an entry, or removes it if `undefined`. */
+  #setTask(entryId: string, taskId: string, task: TrafficTask | undefined): void {
+    const entry = this.#entries.get(entryId);
     if (entry === undefined || deepEqual(entry.tasks.get(taskId), task)) return;
     if (task === undefined) entry.tasks.delete(taskId);
     else entry.tasks.set(taskId, task);
     entry.service = undefined;
-    this.#history.add(serviceId, taskId);
+    this.#history.add(entryId, taskId);
   }
 
   #commit(): void {
@@ -170,66 +274,55 @@ export class TrafficTable {
   }
 }
 
+function createEntry(head: Head, tasks: readonly TrafficTask[]): Entry {
+  return { head, tasks: new Map(tasks.map((task) => [task.id, task])), service: undefined };
+}
+
 function toTrafficService(entry: Entry): TrafficService {
   entry.service ??= { ...entry.head, tasks: [...entry.tasks.values()] };
   return entry.service;
 }
 
-/** Returns a service's routing metadata, or `undefined` if it has no ingress ports or networks. */
-function toServiceHead(row: ServiceRow | undefined): Head | undefined {
+/**
+ * Returns a service's routing metadata, or `undefined` if it has no ingress ports, networks or
+ * routes.
+ */
+function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | undefined {
   if (row === undefined) return undefined;
   const { id, spec, endpoint } = row;
   const ports = endpoint.ports.filter(
     ({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0,
   );
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
-  if (ports.length === 0 && networks.length === 0) return undefined;
+  if (ports.length === 0 && networks.length === 0 && !hasRoute) return undefined;
   const labels = Object.fromEntries(
     Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
   );
   return { id, name: spec.Name, labels, ports, virtualIps: endpoint.virtualIps };
 }
 
-/** Returns a task's backend entry, or `undefined` if it must not receive traffic. */
-function toBackend(view: SwarmView, task: TaskRow | undefined): TrafficTask | undefined {
-  const node = task === undefined ? undefined : view.nodes.get(task.nodeId);
-  if (
-    task === undefined ||
-    !isRoutable(task) ||
-    node === undefined ||
-    node.status.state === "down" ||
-    isOnLostEngine(task, node)
-  )
-    return undefined;
-  const { ports } = task.status;
+function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: string): Head {
+  const { Name, Ports, Address, ExternalName, LocalOnly = false, Sticky = false } = spec;
   return {
-    id: task.id,
-    name: taskName(task),
-    hostname: expandHostname(task, node),
-    nodeId: node.id,
-    host: node.status.address,
-    ports,
-    networks: task.networks,
+    id,
+    name: Name,
+    labels: {},
+    ports: Ports.flatMap(({ Protocol, Port, Published = [] }) =>
+      Published.map((PublishedPort) => ({ Protocol, TargetPort: Port, PublishedPort })),
+    ),
+    virtualIps: [],
+    endpoint: {
+      createIndex,
+      networkId,
+      address: Address ?? "",
+      externalName: ExternalName ?? "",
+      ports: Ports.map(({ Name: name = "", Protocol: protocol, Port: port }) => ({
+        name,
+        protocol,
+        port,
+      })),
+      isLocalOnly: LocalOnly,
+      isSticky: Sticky,
+    },
   };
-}
-
-/** Returns whether a task should receive traffic. A task is `running` only while it is healthy. */
-function isRoutable(task: TaskRow | undefined): boolean {
-  return task !== undefined && isRunning(task) && shouldTaskRun(task);
-}
-
-/** Expands the task's hostname template as its node would. */
-function expandHostname(task: TaskRow, { id, description }: NodeRow): string {
-  const { Hostname = "" } = task.spec.ContainerSpec ?? {};
-  if (!Hostname.includes("{{")) return Hostname;
-  const { Architecture: architecture = "", OS: os = "" } = description?.Platform ?? {};
-  const service = { id: task.serviceId, name: task.serviceName, labels: task.serviceLabels };
-  const node = { id, hostname: description?.Hostname ?? "", architecture, os };
-  try {
-    return expandContainerSpec({ Hostname }, { service, node, task }).Hostname ?? "";
-  } catch (error) {
-    // A template that an earlier version accepted may exceed today's size limit.
-    if (error instanceof BadRequestError) return "";
-    throw error;
-  }
 }

@@ -58,6 +58,8 @@ export interface OrchestratorService {
     readonly nodeId: string;
     readonly networkId: string;
     readonly address: string;
+    /** Requests the node's own address instead, which any overlay network allows. */
+    readonly isNode?: boolean | undefined;
   }): Promise<string>;
   /** Publishes the DNS names of an attached container on the network. */
   nameAttached(request: {

@@ -7,6 +7,7 @@ import { AnswerSources } from "./answer-sources.ts";
 import type { AnswerContext, AnswerSteps } from "./answer-steps.ts";
 import { buildResponseCacheKey } from "./cache-key.ts";
 import { buildClientReply, type ClientNames } from "./client-names.ts";
+import { buildZoneReply, type ClientZone } from "./client-zone.ts";
 import { RCODE } from "./codes.ts";
 import { type EncodedReply, encodeCacheableReply, encodeReply } from "./encode.ts";
 import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS, UDP_DEFAULT_BYTES } from "./limits.ts";
@@ -26,6 +27,7 @@ export interface DnsResponderOptions {
   readonly resolver: LookupResolver;
   readonly recursors: Recursors;
   readonly clientNames: ClientNames | undefined;
+  readonly clientZone?: ClientZone | undefined;
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly metrics: DnsMetrics;
   readonly logger: Logger;
@@ -137,6 +139,11 @@ export class DnsResponder {
     const addresses = context && this.#options.clientNames?.find(question.name, context.clientIp);
     if (context !== undefined && addresses !== undefined)
       return encodeReply(buildClientReply(question, addresses, context), true);
+    const { clientZone } = this.#options;
+    if (clientZone?.find(question.name) !== undefined)
+      return buildZoneReply(question, clientZone, this.#createContext(client)).then((reply) =>
+        encodeReply(reply, true),
+      );
     if (getSubdomainLabels(question.name, [domain, altDomain]) !== undefined)
       return this.#answerDomainQuery(question, client, place);
     if (getSubdomainLabels(question.name, ["arpa"]) !== undefined)

@@ -1,6 +1,7 @@
 import type { Network, Platform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ClientNames } from "./client-names.ts";
+import type { ClientZone } from "./client-zone.ts";
 import type { DnsAgentCache, DnsRpcBackend, LocalReads } from "./interfaces.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
 import { createDnsMetrics } from "./metrics.ts";
@@ -24,6 +25,7 @@ export interface DnsOptions {
   /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
   readonly clientNames?: ClientNames;
+  readonly clientZone?: ClientZone;
 }
 
 /** A running DNS server. */
@@ -61,6 +63,7 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
     resolver,
     recursors,
     clientNames: options.clientNames,
+    clientZone: options.clientZone,
     platform,
     metrics,
     logger,

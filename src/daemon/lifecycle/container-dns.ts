@@ -1,12 +1,13 @@
+import { Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { Overlay } from "../../agent/network/overlay/index.ts";
-import type { ServiceNames } from "../../agent/network/proxy/index.ts";
-import { startDns } from "../../api/dns/index.ts";
+import type { EndpointNames, ServiceNames } from "../../agent/network/proxy/index.ts";
+import { type ClientZone, startDns } from "../../api/dns/index.ts";
 import type { Files, Logger, Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
-import { CONTAINER_DNS_ANSWER_LIMIT } from "./limits.ts";
+import { CONTAINER_DNS_ANSWER_LIMIT, EXTERNAL_NAME_TIMEOUT_MS } from "./limits.ts";
 
 /**
  * Files that list the system's name servers. With systemd-resolved, the first has only the local
@@ -18,6 +19,7 @@ export interface ContainerDnsOptions {
   readonly agent: RunningNode | RunningClient;
   readonly overlay: Overlay;
   readonly names: ServiceNames;
+  readonly endpointNames: EndpointNames;
   readonly platform: Platform;
   readonly logger: Logger;
 }
@@ -29,7 +31,7 @@ export interface ContainerDnsOptions {
  */
 export async function startContainerDns(
   scope: Scope,
-  { agent, overlay, names, platform, logger }: ContainerDnsOptions,
+  { agent, overlay, names, endpointNames, platform, logger }: ContainerDnsOptions,
 ): Promise<readonly string[] | undefined> {
   const { config, ownBackend: backend } = agent;
   const { domain, altDomain, translateWanAddrs } = config.dns;
@@ -54,6 +56,7 @@ export async function startContainerDns(
         listenAddresses: ["0.0.0.0:53"],
         listenOn: overlay.network,
         clientNames: names,
+        clientZone: createEndpointZone(scope, endpointNames),
         local: undefined,
         cache: undefined,
         backend,
@@ -69,6 +72,16 @@ export async function startContainerDns(
     );
     return undefined;
   }
+}
+
+function createEndpointZone(scope: Scope, names: EndpointNames): ClientZone {
+  const resolver = new Resolver({ timeout: EXTERNAL_NAME_TIMEOUT_MS, tries: 1 });
+  scope.defer(() => resolver.cancel());
+  return {
+    find: (name) => names.find(name),
+    resolveExternal: (name, version) =>
+      (version === 4 ? resolver.resolve4(name) : resolver.resolve6(name)).catch(() => []),
+  };
 }
 
 async function readNameServers(files: Files): Promise<readonly string[]> {

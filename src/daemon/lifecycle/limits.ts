@@ -70,3 +70,5 @@ export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
 export const KUBERNETES_CHECK_MS = 60_000;
 /** Waiting checks of the Kubernetes listener. Each takes milliseconds. */
 export const MAX_QUEUED_KUBERNETES_CHECKS = 256;
+/** Timeout for resolving the target of an endpoint's external name. Clients retry after 5 s. */
+export const EXTERNAL_NAME_TIMEOUT_MS = 2_000;

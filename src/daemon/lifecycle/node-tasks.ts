@@ -93,6 +93,7 @@ export class NodeTasks implements AsyncDisposable {
       ...this.#options,
       overlay,
       names: traffic.names,
+      endpointNames: traffic.endpointNames,
     });
     return this.#nameServers;
   }

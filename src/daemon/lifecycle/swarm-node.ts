@@ -104,6 +104,7 @@ export class SwarmNode implements AsyncDisposable {
       ...platform,
       logger: this.#logger.named("traffic"),
       virtualAddresses,
+      hostLinks: overlay?.hostLinks,
       ...getPublishOptions(this.agent.config),
     });
     deps.inner.onAgent((agent) => this.#attach(agent));

@@ -94,6 +94,14 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     },
     attach: async (networkId, address) =>
       (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
+    attachNode: async (networkId) =>
+      backend.call("Swarm.Attach", {
+        nodeId,
+        networkId,
+        address: "",
+        isNode: true,
+        options: WRITE,
+      }),
     detach: async (networkId, address) =>
       backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
     publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),

@@ -2,6 +2,12 @@ import type { ObjectRow } from "../changes.ts";
 import type { PortReference } from "./container.ts";
 import type { Annotations, Labels } from "./spec.ts";
 
+/** Name of the overlay network on which the virtual IPs of endpoints work. */
+export const ENDPOINT_NETWORK = "kubernetes";
+/** The range of those virtual IPs. Address pools never hand it out. */
+export const ENDPOINT_SUBNET = "10.96.0.0/16";
+export const ENDPOINT_DOMAIN = "cluster.local";
+
 /** A stable address and DNS name for the ready tasks that match a selector. */
 export interface EndpointRow extends ObjectRow {
   readonly spec: ServiceEndpointSpec;

@@ -424,6 +424,8 @@ export interface AttachedContainer {
    * container's name.
    */
   readonly names?: readonly string[];
+  /** Marks the node's own address, from which its agent forwards connections to tasks. */
+  readonly isNode?: boolean;
 }
 export interface NetworkSpec extends Ownership {
   readonly Name: string;

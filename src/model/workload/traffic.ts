@@ -1,3 +1,4 @@
+import type { EndpointPort, RouteRule } from "./routing.ts";
 import type { TaskNetwork } from "./rows.ts";
 import type { Labels, PortConfig } from "./spec.ts";
 
@@ -11,8 +12,56 @@ export interface TrafficService {
   readonly ports: readonly PortConfig[];
   /** Virtual IPs including prefix lengths. Empty in `dnsrr` mode. */
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
-  /** Tasks that are running, healthy and not about to stop. */
+  /** Tasks that are ready and not about to stop. */
   readonly tasks: readonly TrafficTask[];
+  /** Set if the entry describes an endpoint instead of a service. */
+  readonly endpoint?: TrafficEndpoint;
+}
+
+/**
+ * The details of an endpoint. In its tasks, `name` is the instance name, `host` is the address that
+ * the task listens on, and `ports` maps each port of the endpoint (`TargetPort`) to the port at that
+ * address (`PublishedPort`).
+ */
+export interface TrafficEndpoint {
+  /** Of several endpoints that publish the same port, the oldest one gets it. */
+  readonly createIndex: number;
+  /** The network of the virtual IP, or empty if it does not exist. */
+  readonly networkId: string;
+  /** The virtual IP, or empty. */
+  readonly address: string;
+  readonly externalName: string;
+  readonly ports: readonly {
+    readonly name: string;
+    readonly protocol: EndpointPort["Protocol"];
+    readonly port: number;
+  }[];
+  readonly isLocalOnly: boolean;
+  readonly isSticky: boolean;
+}
+
+/** The configuration of the ingress proxy. Earlier entries take precedence over equal ones. */
+export interface TrafficIngress {
+  readonly routes: readonly TrafficRoute[];
+  readonly certificates: readonly TrafficCertificate[];
+}
+
+export interface TrafficRoute {
+  readonly host: string;
+  readonly path: string;
+  readonly match: RouteRule["Match"];
+  /** A service or endpoint and its port. Absent if the route refers to one that does not exist. */
+  readonly backend?: { readonly id: string; readonly port: number };
+}
+
+export interface TrafficCertificate {
+  /** The name of the secret. */
+  readonly name: string;
+  /** Server names in the format of `RouteRule.Host`. */
+  readonly hosts: readonly string[];
+  /** The certificate chain and the private key in PEM format. */
+  readonly certificate: string;
+  readonly key: string;
 }
 
 export interface TrafficTask {
@@ -43,6 +92,8 @@ export interface TrafficRequest {
    * whenever one changes.
    */
   readonly partial?: boolean | undefined;
+  /** True if the node supports endpoints, routes and `PortConfig.HostIp`. */
+  readonly extended?: boolean | undefined;
   /**
    * Digest of the node address list that the caller has cached, or empty if it has none. Setting
    * this field requests the list.
@@ -69,6 +120,8 @@ export interface TrafficChanges {
   readonly removed: readonly string[];
   /** Present if the request had `nodesDigest`, unless the leader is too old to know that field. */
   readonly nodes?: NodeAddresses;
+  /** Present if it has changed. A full snapshot without it has no routes. */
+  readonly ingress?: TrafficIngress;
   /**
    * Incremental updates to services that the agent already has: the changed tasks and the IDs of
    * removed ones.

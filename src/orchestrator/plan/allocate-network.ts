@@ -3,12 +3,14 @@ import {
   formatSubnet,
   formatSubnetAddress,
   getSubnetSize,
+  parseCidrs,
   parseSubnet,
   type Subnet,
   subnetsOverlap,
 } from "../../lib/util/subnet.ts";
 import {
   type ClusterRow,
+  ENDPOINT_SUBNET,
   type NetworkIpam,
   type NetworkRow,
   OVERLAY_OPTIONS,
@@ -51,7 +53,7 @@ export function allocateNetwork<
   const nodeAddresses = [...nodes.entries()].flatMap(
     ([, { status }]) => parseSubnet(status.address) ?? [],
   );
-  const taken = named.flatMap(({ subnet }) => subnet ?? []);
+  const taken = [...named.flatMap(({ subnet }) => subnet ?? []), ...parseCidrs([ENDPOINT_SUBNET])];
   const last = findLastAllocatedSubnet(others);
   const nextFree = (): Subnet | undefined =>
     findFreeSubnet([...taken, ...nodeAddresses], cluster, last) ??

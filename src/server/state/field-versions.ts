@@ -129,6 +129,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ]),
 
   // Networks, secrets and configs
+  ...declareRequired(3, ["networks/containers."], ["isNode"]),
   ...declareRequired(
     3,
     ["networks/spec.", "secrets/spec.", "configs/spec."],

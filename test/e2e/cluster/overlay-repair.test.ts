@@ -137,6 +137,7 @@ inNamespace(
           address: "192.0.2.1",
           networks,
           attach: unused,
+          attachNode: unused,
           detach: unused,
           publish: unused,
         });

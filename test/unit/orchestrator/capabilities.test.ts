@@ -211,7 +211,9 @@ describe("an engine outage", () => {
     const table = new TrafficTable();
     const routed = (): readonly string[] => {
       table.applyView(swarm.view);
-      return table.since(0, false).services.flatMap(({ tasks }) => tasks.map((task) => task.id));
+      return table
+        .since(0, { partial: false, extended: true })
+        .services.flatMap(({ tasks }) => tasks.map((task) => task.id));
     };
     assert.deepEqual(routed(), taskIds);
 

@@ -1,6 +1,12 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { isEncryptedNetwork, type NetworkRow, OVERLAY_OPTIONS } from "../../../model/index.ts";
+import {
+  ENDPOINT_NETWORK,
+  ENDPOINT_SUBNET,
+  isEncryptedNetwork,
+  type NetworkRow,
+  OVERLAY_OPTIONS,
+} from "../../../model/index.ts";
 import { OVERLAY_DRIVER } from "./names.ts";
 
 /** Keys under which Docker Engine passes a network's driver options and its `internal` flag. */
@@ -23,6 +29,8 @@ export interface EngineNetwork {
   readonly subnets: readonly string[];
   /** Gateway addresses with prefix lengths. They are the same on every node. */
   readonly gateways: readonly string[];
+  /** Further subnets that members reach through this network: the virtual IPs of endpoints. */
+  readonly routes?: readonly string[];
   readonly internal: boolean;
   /** Whether traffic between nodes goes through the encrypted tunnel. */
   readonly encrypted: boolean;
@@ -59,6 +67,7 @@ export function buildEngineSettings(
       mtu: String(mtu),
       local,
       encrypted: String(isEncryptedNetwork(network)),
+      ...(spec.Name === ENDPOINT_NETWORK && { routes: ENDPOINT_SUBNET }),
     },
     IPAM: { Driver: OVERLAY_DRIVER, Options: { id }, Config: configs },
   };
@@ -90,6 +99,7 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
     gateways: pools.flatMap(({ Gateway }) =>
       typeof Gateway === "string" && Gateway !== "" ? [Gateway] : [],
     ),
+    ...(text("routes") !== "" && { routes: text("routes").split(",") }),
     internal: options[INTERNAL] === true,
     encrypted: text("encrypted") === "true",
   };

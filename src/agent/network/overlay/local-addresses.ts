@@ -11,6 +11,8 @@ export interface ClusterAddressAllocator {
    * or empty for any. Rejects if allocation fails.
    */
   attach(networkId: string, address: string): Promise<string>;
+  /** Allocates an address for the node itself, unless it has one. */
+  attachNode(networkId: string): Promise<unknown>;
   /** Releases an address. */
   detach(networkId: string, address: string): Promise<unknown>;
 }
@@ -88,10 +90,11 @@ export class LocalAddresses implements AddressSource {
     const network = this.#options
       .getLatestNetworks()
       ?.attachable.find(({ id }) => id === networkId);
-    for (const { nodeId, address } of network?.containers ?? []) {
+    for (const { nodeId, address, isNode } of network?.containers ?? []) {
       const key = `${networkId} ${stripPrefixLength(address)}`;
       if (
         nodeId === this.#options.cluster().nodeId &&
+        isNode !== true &&
         !addresses.has(stripPrefixLength(address)) &&
         !this.#allocated.has(key)
       )

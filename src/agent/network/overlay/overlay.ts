@@ -7,6 +7,7 @@ import {
   startStandbyServer,
   stopStandbyServer,
 } from "../../../lib/platform/index.ts";
+import { assert } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
@@ -29,6 +30,7 @@ import {
   type EngineSettings,
 } from "./engine-network.ts";
 import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
+import { HostLinks } from "./host-links.ts";
 import { KernelNetworkClient, namespacePath } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
 import {
@@ -95,6 +97,8 @@ export class Overlay {
   readonly network: Network = new NamespaceNetwork(namespacePath(OVERLAY_NAMESPACE));
   /** Virtual IPs. Each service has one on each of its networks. */
   readonly virtualAddresses: VirtualAddresses;
+  /** The node's own addresses on overlay networks. */
+  readonly hostLinks: HostLinks;
   readonly #options: OverlayOptions;
   readonly #kernel: KernelNetworkClient;
   readonly #devices: OverlayDevices;
@@ -150,6 +154,16 @@ export class Overlay {
       startOffset: options.platform.random.int(1_000),
       networks: () => this.#localNetworks(),
     });
+    this.hostLinks = new HostLinks({
+      clock,
+      logger,
+      kernel: this.#kernel,
+      cluster: () => this.#cluster(),
+      getLatestNetworks: () => this.#latest,
+      describe: (row) => this.#describe(row),
+      join: async (network, endpointId) => (await this.#join(network, endpointId)).device,
+      leave: (endpointId) => this.#leave(endpointId),
+    });
   }
 
   /**
@@ -170,6 +184,7 @@ export class Overlay {
       overlay.virtualAddresses,
       overlay.#deviceReconciler,
       overlay.#tunnelReconciler,
+      overlay.hostLinks,
     ])
       scope.use(part);
     await files.makeDirectory(options.socketDirectory ?? SOCKET_DIRECTORY);
@@ -179,10 +194,7 @@ export class Overlay {
         created: (id, network) => overlay.#known.add(id, network),
         deleted: (id) => overlay.#known.remove(id),
         joins: (networkId, endpointId) => overlay.#join(overlay.#known.get(networkId), endpointId),
-        leaves: async (endpointId) => {
-          await overlay.#devices.detach(endpointId);
-          await overlay.virtualAddresses.renew();
-        },
+        leaves: (endpointId) => overlay.#leave(endpointId),
       }),
       ...createIpamDriver(overlay.#addresses),
     };
@@ -372,6 +384,8 @@ export class Overlay {
     await this.#updateForwardingTables();
     this.#resolveFirstUpdate();
     this.#onAttachable(latest.attachable);
+    // A pass handles its own errors, and may wait for a server.
+    void this.hostLinks.renew();
     await this.#addresses.flushReleases();
     await this.#syncTunnel(latest, source);
   }
@@ -419,7 +433,22 @@ export class Overlay {
     // the cluster may have changed while the devices were being created
     await this.#updateForwardingTables();
     await this.virtualAddresses.renew();
-    return { device, subnets: network.subnets.length > 1 ? network.subnets : [] };
+    const { subnets, routes = [] } = network;
+    return { device, subnets: [...(subnets.length > 1 ? subnets : []), ...routes] };
+  }
+
+  async #leave(endpointId: string): Promise<void> {
+    await this.#devices.detach(endpointId);
+    await this.virtualAddresses.renew();
+  }
+
+  /** Returns a network's settings, whether or not Docker Engine has created it on this node. */
+  async #describe(row: NetworkRow): Promise<EngineNetwork> {
+    const network =
+      this.#known.all().find(({ id }) => id === row.id) ??
+      decodeListedNetwork({ ...(await this.getEngineSettings(row)), Internal: row.spec.Internal });
+    assert(network !== undefined, "the settings name this driver");
+    return network;
   }
 
   #localNetworks(): readonly LocalOverlayNetwork[] {

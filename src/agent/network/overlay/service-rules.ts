@@ -1,5 +1,5 @@
 import { isIPv4 } from "node:net";
-import type { TrafficService, TrafficTask } from "../../../model/index.ts";
+import type { TrafficEndpoint, TrafficService, TrafficTask } from "../../../model/index.ts";
 import type { IptablesChains, IptablesHook, IptablesTables, RuleSet } from "../host/index.ts";
 import { canonicalCidr } from "../host/index.ts";
 
@@ -11,6 +11,9 @@ export interface LocalOverlayNetwork {
   /** This node's own IPv4 address in each subnet, with its prefix length. */
   readonly gateways: readonly string[];
 }
+
+/** How long a sticky endpoint remembers an idle client. This is the default of Kubernetes. */
+const AFFINITY_TIMEOUT_S = 10_800;
 
 /** Dispatches each virtual IP to a per-service chain, which selects a task. */
 const SERVICES = "KVORUM-SERVICES";
@@ -76,9 +79,11 @@ export interface VirtualAddress {
  * do not all send their first connection to the same task.
  */
 export function buildVirtualAddresses(
-  { virtualIps, tasks }: TrafficService,
+  { virtualIps, tasks, endpoint }: TrafficService,
   offset: number,
 ): readonly VirtualAddress[] {
+  if (endpoint !== undefined)
+    return isIPv4(endpoint.address) ? [buildEndpointAddress(endpoint, tasks, offset)] : [];
   return virtualIps.flatMap(({ networkId, address }) => {
     const ip = withoutPrefix(address);
     if (!isIPv4(ip)) return [];
@@ -88,6 +93,45 @@ export function buildVirtualAddresses(
       { networkId, address: ip, tasks: reached, rules: buildRoundRobinRules(targets, offset) },
     ];
   });
+}
+
+/**
+ * Builds an endpoint's virtual IP, which maps each port separately. A connection that no rule
+ * matches reaches the bridge's own address and is refused.
+ */
+function buildEndpointAddress(
+  { networkId, address, ports, isSticky }: TrafficEndpoint,
+  all: readonly TrafficTask[],
+  offset: number,
+): VirtualAddress {
+  const tasks = all.filter(({ networks }) => networks.length > 0);
+  const rules = ports.flatMap(({ protocol, port }) => {
+    // One rule that needs a missing kernel module would fail all rules.
+    if (protocol === "sctp") return [];
+    const targets = tasks.flatMap(({ host, ports: own }) =>
+      own
+        .filter(({ Protocol, TargetPort }) => Protocol === protocol && TargetPort === port)
+        .map(({ PublishedPort }) => `${host}:${PublishedPort}`),
+    );
+    const balancing = buildRoundRobinRules(targets, offset);
+    return (isSticky ? addAffinity(balancing, address) : balancing).map(
+      (rule) => `-p ${protocol} -m ${protocol} --dport ${port} ${rule}`,
+    );
+  });
+  const reached = tasks.map(({ nodeId, host }) => ({ nodeId, address: host }));
+  return { networkId, address, tasks: reached, rules };
+}
+
+/** Extends round-robin rules so that each task remembers its clients and receives them again. */
+function addAffinity(rules: readonly string[], address: string): readonly string[] {
+  const getList = (rule: string): string =>
+    `--name ${address}-${getRuleTarget(rule)} --mask 255.255.255.255 --rsource`;
+  const returning = rules.map(
+    (rule) =>
+      `-m recent --update --seconds ${AFFINITY_TIMEOUT_S} --reap ${getList(rule)} -j DNAT --to-destination ${getRuleTarget(rule)}`,
+  );
+  const first = rules.map((rule) => rule.replace("-j ", `-m recent --set ${getList(rule)} -j `));
+  return [...returning, ...first];
 }
 
 function findTaskAddress(
@@ -159,7 +203,8 @@ function buildResolverRules({ gateways }: LocalOverlayNetwork): readonly string[
 
 /** Returns the addresses of the tasks behind a virtual IP. */
 export function getBackendAddresses(address: string, tables: IptablesTables): readonly string[] {
-  return (tables["nat"]?.get(getServiceChainName(address)) ?? []).map(getRuleTarget);
+  const rules = tables["nat"]?.get(getServiceChainName(address)) ?? [];
+  return [...new Set(rules.map((rule) => getRuleTarget(rule).split(":")[0] ?? ""))];
 }
 
 /** Returns a rule's last argument, such as the task address of a DNAT rule. */

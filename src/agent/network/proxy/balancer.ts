@@ -1,5 +1,5 @@
 import type { Clock, Random } from "../../../lib/platform/index.ts";
-import { FAILED_BACKEND_PENALTY_MS } from "./limits.ts";
+import { FAILED_BACKEND_PENALTY_MS, MAX_STICKY_CLIENTS } from "./limits.ts";
 
 /** The address at which a task accepts connections. */
 export interface Backend {
@@ -12,6 +12,10 @@ export interface Backend {
 
 /** Selects among the tasks behind one published port in round-robin order. */
 export class Balancer {
+  /** Whether `nextFor` keeps each client on its task. */
+  isSticky = false;
+  /** Task IDs by client address, with the least recently seen client first. */
+  readonly #affinity = new Map<string, string>();
   readonly #clock: Clock;
   /** Unreachable tasks, mapped to the time until which they are tried last. */
   readonly #failed = new Map<string, number>();
@@ -50,6 +54,21 @@ export class Balancer {
       return backend;
     }
     return last;
+  }
+
+  /** Like `next`, but a sticky balancer prefers the task that the client used before. */
+  nextFor(client: string, tried?: ReadonlySet<string>): Backend | undefined {
+    if (!this.isSticky) return this.next(tried);
+    const previous = this.#affinity.get(client);
+    const backend =
+      this.#backends.find(({ taskId }) => taskId === previous && tried?.has(taskId) !== true) ??
+      this.next(tried);
+    if (backend === undefined) return undefined;
+    this.#affinity.delete(client);
+    this.#affinity.set(client, backend.taskId);
+    const [oldest = ""] = this.#affinity.keys();
+    if (this.#affinity.size > MAX_STICKY_CLIENTS) this.#affinity.delete(oldest);
+    return backend;
   }
 
   markFailed({ taskId }: Backend): void {

@@ -1,3 +1,4 @@
+export type { EndpointNames } from "./endpoint-names.ts";
 export type { TrafficClient, VirtualAddresses } from "./interfaces.ts";
 export { getDrainTimeoutMs } from "./labels.ts";
 export type { TrafficPath } from "./path-selector.ts";

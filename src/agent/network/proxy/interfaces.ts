@@ -11,6 +11,12 @@ export interface TrafficClient {
   changes(request: Omit<TrafficRequest, "nodeId">): Promise<TrafficChanges>;
 }
 
+/** The node's own addresses on overlay networks, through which it reaches tasks directly. */
+export interface HostLinks {
+  /** Sets the networks to join. Failures are logged and retried. */
+  setNetworks(ids: ReadonlySet<string>): Promise<void>;
+}
+
 /** The virtual IPs of services. Each one balances across all tasks of its service. */
 export interface VirtualAddresses {
   /** Whether connections to virtual IPs reach their tasks. */

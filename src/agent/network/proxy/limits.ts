@@ -17,6 +17,8 @@ export const FAILED_BACKEND_PENALTY_MS = 2_000;
  * about 10 KB.
  */
 export const MAX_RELAYS = 16_384;
+/** Maximum number of clients whose task a sticky port remembers. */
+export const MAX_STICKY_CLIENTS = 10_000;
 /** Listen backlog of each port. The kernel applies its own limit as well. */
 export const ACCEPT_BACKLOG = 4_096;
 /**

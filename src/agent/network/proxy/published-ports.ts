@@ -28,7 +28,9 @@ export interface PublishedPortsOptions {
 
 interface Published {
   readonly key: string;
+  readonly config: PortConfig;
   readonly serviceId: string;
+  readonly isEndpoint: boolean;
   readonly route: Route;
   isLocal: boolean;
   drainMs: number;
@@ -45,6 +47,8 @@ export class PublishedPorts implements AsyncDisposable {
   readonly #open = new Map<string, Published>();
   /** Keys of the open ports, by service ID. */
   readonly #keys = new Map<string, ReadonlySet<string>>();
+  /** The endpoints that request ports, by ID. */
+  readonly #endpoints = new Map<string, TrafficService>();
   /** Pending attempts to open a port. They never reject. */
   readonly #attempts = new Set<Promise<void>>();
   #disposed = false;
@@ -58,7 +62,7 @@ export class PublishedPorts implements AsyncDisposable {
     return Object.fromEntries(
       [...this.#open.values()]
         .filter(({ error }) => error !== "")
-        .map(({ key, error }) => [key, error]),
+        .map(({ config, error }) => [getPortName(config), error]),
     );
   }
 
@@ -73,47 +77,81 @@ export class PublishedPorts implements AsyncDisposable {
   }
 
   /** Opens and closes ports to match the changes, and updates each port's backends. */
-  update({ whole, services, removed }: Omit<TrafficChanges, "seen">, nodeId: string): void {
+  update(
+    { whole, services, removed }: Omit<TrafficChanges, "seen">,
+    nodeId: string,
+    reserved: readonly number[] = [],
+  ): void {
     // A change can arrive during shutdown. A port opened then would keep the process alive.
     if (this.#disposed) return;
-    for (const id of removed) this.#publish(id, new Set());
-    for (const service of services) {
-      const wanted = new Set<string>();
-      const local = isPublishedLocally(service.labels);
-      for (const port of service.ports) {
-        const backends = getBackends(service, port, nodeId).filter(
-          ({ isLocal }) => isLocal || !local,
-        );
-        if (port.Protocol === "sctp" || (local && backends.length === 0)) continue;
-        const key = `${port.PublishedPort}/${port.Protocol ?? "tcp"}`;
-        wanted.add(key);
-        const published = this.#getOrOpen(key, service, port);
-        published.isLocal = local;
-        published.drainMs = getDrainTimeoutMs(service.labels);
-        const { route } = published;
-        route.balancer.backends = backends;
-        route.proxyProtocol = getProxyProtocol(service.labels);
-      }
-      this.#publish(service.id, wanted);
-    }
-    if (!whole) return;
     const present = new Set(services.map(({ id }) => id));
-    for (const id of [...this.#keys.keys()]) if (!present.has(id)) this.#publish(id, new Set());
+    const missing = whole ? [...this.#keys.keys(), ...this.#endpoints.keys()] : [];
+    for (const id of [...removed, ...missing.filter((one) => !present.has(one))]) {
+      this.#endpoints.delete(id);
+      this.#publish(id, new Set());
+    }
+    for (const service of services) {
+      if (service.endpoint === undefined) this.#updateService(service, service.ports, nodeId);
+      else if (service.ports.length > 0 || this.#endpoints.has(service.id))
+        this.#endpoints.set(service.id, service);
+    }
+    this.#updateEndpoints(nodeId, reserved);
+  }
+
+  /**
+   * Gives endpoints the ports that neither services nor the ingress use. Unlike the ports of
+   * services, these are not allocated, so several endpoints may request the same one.
+   */
+  #updateEndpoints(nodeId: string, reserved: readonly number[]): void {
+    const taken = new Set(reserved.map((port) => `${port}/tcp`));
+    const isFree = (key: string): boolean =>
+      !taken.has(key) && this.#open.get(key)?.isEndpoint !== false;
+    const oldestFirst = [...this.#endpoints.values()].sort(
+      (a, b) => (a.endpoint?.createIndex ?? 0) - (b.endpoint?.createIndex ?? 0),
+    );
+    for (const endpoint of oldestFirst) {
+      const ports = endpoint.ports.filter((port) => isFree(getListenerKey(port)));
+      for (const port of ports) taken.add(getListenerKey(port));
+      this.#updateService(endpoint, ports, nodeId);
+    }
+  }
+
+  #updateService(service: TrafficService, ports: readonly PortConfig[], nodeId: string): void {
+    const { labels, endpoint } = service;
+    const wanted = new Set<string>();
+    const local = endpoint?.isLocalOnly ?? isPublishedLocally(labels);
+    for (const port of ports) {
+      const backends = getBackends(service, port, nodeId).filter(
+        ({ isLocal }) => isLocal || !local,
+      );
+      if (port.Protocol === "sctp" || (local && backends.length === 0)) continue;
+      const key = getListenerKey(port);
+      wanted.add(key);
+      const published = this.#getOrOpen(key, service, port);
+      published.isLocal = local;
+      published.drainMs = getDrainTimeoutMs(labels);
+      const { route } = published;
+      route.balancer.backends = backends;
+      route.balancer.isSticky = endpoint?.isSticky ?? false;
+      route.proxyProtocol = getProxyProtocol(labels);
+    }
+    this.#publish(service.id, wanted);
   }
 
   /**
    * Returns the routes that the kernel can forward. Ports that use the PROXY protocol are excluded,
-   * because the agent must send the header.
+   * because the agent must send the header. So are the ports of endpoints and ports that listen on
+   * one address, which the rules cannot express.
    */
   kernelRoutes(only: "all" | "local"): readonly KernelRoute[] {
     const routes: KernelRoute[] = [];
-    for (const { key, port, route, isLocal, drainMs } of this.#open.values()) {
+    for (const { config, port, route, isLocal, isEndpoint, drainMs } of this.#open.values()) {
       if ((only === "local" && !isLocal) || port === undefined || route.proxyProtocol !== undefined)
         continue;
-      const [number, protocol] = key.split("/");
+      if (isEndpoint || getListenHost(config) !== undefined) continue;
       routes.push({
-        protocol: protocol === "udp" ? "udp" : "tcp",
-        port: Number(number),
+        protocol: config.Protocol === "udp" ? "udp" : "tcp",
+        port: config.PublishedPort ?? 0,
         backends: route.balancer.backends,
         isLocal,
         drainMs,
@@ -144,7 +182,8 @@ export class PublishedPorts implements AsyncDisposable {
    * Returns the entry for a port, creating it if needed. A port that moved to another service is
    * reopened.
    */
-  #getOrOpen(key: string, { id: serviceId, name }: TrafficService, port: PortConfig): Published {
+  #getOrOpen(key: string, service: TrafficService, port: PortConfig): Published {
+    const { id: serviceId, name, endpoint } = service;
     const known = this.#open.get(key);
     if (known?.serviceId === serviceId) return known;
     const route = {
@@ -154,7 +193,9 @@ export class PublishedPorts implements AsyncDisposable {
     };
     const published: Published = {
       key,
+      config: port,
       serviceId,
+      isEndpoint: endpoint !== undefined,
       route,
       isLocal: false,
       drainMs: 0,
@@ -165,13 +206,13 @@ export class PublishedPorts implements AsyncDisposable {
     };
     if (known !== undefined) this.#close(known);
     this.#open.set(key, published);
-    this.#tryOpen(published, port);
+    this.#tryOpen(published);
     return published;
   }
 
-  #tryOpen(published: Published, config: PortConfig): void {
+  #tryOpen(published: Published): void {
     const { logger, clock } = this.#options;
-    const opening = this.#listen(published, config).then(async (port) => {
+    const opening = this.#listen(published).then(async (port) => {
       if (published.closed) return port[Symbol.asyncDispose]();
       logger.info("Opened a published port", { port: published.key });
       published.port = port;
@@ -189,16 +230,15 @@ export class PublishedPorts implements AsyncDisposable {
           error: getErrorMessage(error),
         });
       published.error = getErrorMessage(error);
-      published.retryTimer = clock.after(LISTEN_RETRY_MS, () => this.#tryOpen(published, config));
+      published.retryTimer = clock.after(LISTEN_RETRY_MS, () => this.#tryOpen(published));
     });
   }
 
-  async #listen(
-    { route }: Published,
-    { PublishedPort = 0, Protocol }: PortConfig,
-  ): Promise<AsyncDisposable> {
+  async #listen({ route, config }: Published): Promise<AsyncDisposable> {
+    const { PublishedPort = 0, Protocol } = config;
+    const only = getListenHost(config);
     let firstError: unknown;
-    for (const host of this.#options.hosts) {
+    for (const host of only === undefined ? this.#options.hosts : [only]) {
       try {
         return await (Protocol === "udp" ? UdpPort : TcpPort).open(
           { host, port: PublishedPort },
@@ -217,4 +257,19 @@ export class PublishedPorts implements AsyncDisposable {
     this.#open.delete(published.key);
     runInBackground(Promise.resolve(published.port?.[Symbol.asyncDispose]()), () => undefined);
   }
+}
+
+/** Returns a key such as `8080/tcp`, followed by the listen address if the port has one. */
+function getListenerKey(port: PortConfig): string {
+  const host = getListenHost(port);
+  return host === undefined ? getPortName(port) : `${getPortName(port)} on ${host}`;
+}
+
+function getPortName({ PublishedPort, Protocol = "tcp" }: PortConfig): string {
+  return `${PublishedPort}/${Protocol}`;
+}
+
+/** Returns the only address that a port listens on, or `undefined` for all addresses. */
+function getListenHost({ HostIp }: PortConfig): string | undefined {
+  return HostIp === "" || HostIp === "0.0.0.0" || HostIp === "::" ? undefined : HostIp;
 }

@@ -5,6 +5,7 @@ import type {
   TrafficTask,
 } from "../../../model/index.ts";
 import type { Backend } from "./balancer.ts";
+import { EndpointNames } from "./endpoint-names.ts";
 import type { VirtualAddresses } from "./interfaces.ts";
 import { ServiceNames } from "./service-names.ts";
 import { diffTasks } from "./task-changes.ts";
@@ -12,16 +13,22 @@ import { diffTasks } from "./task-changes.ts";
 /** The task locations of all services, as reported by the leader. */
 export class RoutingTable {
   readonly names: ServiceNames;
+  readonly endpointNames: EndpointNames;
   readonly #services = new Map<string, TrafficService>();
-  /** IDs of the tasks that receive new connections. */
-  readonly #tasks = new Set<string>();
+  /** For each task that receives new connections, the number of entries that list it. */
+  readonly #tasks = new Map<string, number>();
 
   constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
     this.names = new ServiceNames(virtualAddresses);
+    this.endpointNames = new EndpointNames(virtualAddresses);
   }
 
   has(taskId: string): boolean {
     return this.#tasks.has(taskId);
+  }
+
+  get(id: string): TrafficService | undefined {
+    return this.#services.get(id);
   }
 
   get services(): readonly TrafficService[] {
@@ -52,42 +59,58 @@ export class RoutingTable {
     this.#services.clear();
     this.#tasks.clear();
     this.names.clear();
+    this.endpointNames.clear();
   }
 
   #replace(id: string, service: TrafficService | undefined): void {
-    const { removed, added } = diffTasks(this.#services.get(id), service);
-    for (const task of removed) this.#tasks.delete(task.id);
-    for (const task of added) this.#tasks.add(task.id);
+    const before = this.#services.get(id);
+    const { removed, added } = diffTasks(before, service);
+    for (const task of removed) this.#count(task.id, -1);
+    for (const task of added) this.#count(task.id, 1);
     if (service === undefined) this.#services.delete(id);
     else this.#services.set(id, service);
-    this.names.update(id, service);
+    if ((before ?? service)?.endpoint === undefined) this.names.update(id, service);
+    else this.endpointNames.update(before, service);
+  }
+
+  #count(taskId: string, change: 1 | -1): void {
+    const count = (this.#tasks.get(taskId) ?? 0) + change;
+    if (count === 0) this.#tasks.delete(taskId);
+    else this.#tasks.set(taskId, count);
   }
 }
 
 /** Returns the backends of a published port, as seen from the node `nodeId`. */
 export function getBackends(
-  { tasks }: TrafficService,
+  { tasks, endpoint }: TrafficService,
   published: PortConfig,
   nodeId: string,
 ): readonly Backend[] {
   return tasks.flatMap((task) => {
-    const port = findBackendPort(task, published);
+    const port =
+      findMappedPort(task, published) ??
+      (endpoint === undefined ? findDefaultPort(task, published) : undefined);
     return port === undefined
       ? []
       : [{ taskId: task.id, host: task.host, port, isLocal: task.nodeId === nodeId }];
   });
 }
 
-function findBackendPort(
+function findMappedPort(
   { ports }: TrafficTask,
   { TargetPort, Protocol = "tcp" }: PortConfig,
 ): number | undefined {
-  const same = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);
-  const exact = same.find((port) => port.TargetPort === TargetPort);
-  if (exact !== undefined) return exact.PublishedPort;
-  // A process task that started before its service published a port has only its default port, so
-  // use that one.
-  const [only, ...others] = same;
+  return ports.find(
+    (port) => (port.Protocol ?? "tcp") === Protocol && port.TargetPort === TargetPort,
+  )?.PublishedPort;
+}
+
+/** Returns the only port of a process task that started before its service published a port. */
+function findDefaultPort(
+  { ports }: TrafficTask,
+  { Protocol = "tcp" }: PortConfig,
+): number | undefined {
+  const [only, ...others] = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);
   return others.length === 0 && only?.TargetPort === only?.PublishedPort
     ? only?.PublishedPort
     : undefined;

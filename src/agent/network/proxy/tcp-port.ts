@@ -70,8 +70,9 @@ export class TcpPort implements AsyncDisposable {
     const { clock, logger, relays, route } = this.#options;
     const startedAt = clock.now();
     const tried = new Set<string>();
+    const client = route.balancer.isSticky ? relay.ends.from.host : "";
     while (!relay.isClosed) {
-      const backend = route.balancer.next(tried);
+      const backend = route.balancer.nextFor(client, tried);
       if (backend === undefined) {
         if (this.#closed || clock.now() - startedAt >= BACKEND_WAIT_TIMEOUT_MS) {
           logger.debug("No task accepted the connection", { address: this.#port?.address });

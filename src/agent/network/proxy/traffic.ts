@@ -12,7 +12,8 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TaskRow, TrafficChanges } from "../../../model/index.ts";
-import type { TrafficClient, VirtualAddresses } from "./interfaces.ts";
+import type { EndpointNames } from "./endpoint-names.ts";
+import type { HostLinks, TrafficClient, VirtualAddresses } from "./interfaces.ts";
 import {
   RETRY_MAX_MS,
   RETRY_MIN_MS,
@@ -52,6 +53,7 @@ export interface TrafficRouterOptions {
   readonly processes: Processes;
   /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
   readonly virtualAddresses?: VirtualAddresses | undefined;
+  readonly hostLinks?: HostLinks | undefined;
 }
 
 /** Routes connections from published ports to the tasks of their services. */
@@ -108,12 +110,19 @@ export class TrafficRouter implements AsyncDisposable {
   /** Sets the tasks that are assigned to this node. */
   setLocalTasks(tasks: readonly TaskRow[]): void {
     this.names.clients = tasks;
+    this.endpointNames.hasClients = tasks.some(
+      ({ spec }) => spec.Domain !== undefined || spec.Instance !== undefined,
+    );
     if (this.#guard !== undefined) runInBackground(this.#guard.setTasks(tasks), this.#logError);
   }
 
   /** Resolves service names for this node's containers. */
   get names(): ServiceNames {
     return this.#table.names;
+  }
+
+  get endpointNames(): EndpointNames {
+    return this.#table.endpointNames;
   }
 
   /**
@@ -130,11 +139,10 @@ export class TrafficRouter implements AsyncDisposable {
   forget(): void {
     this.#hasUpdate = true;
     this.#generation += 1;
-    this.#table.clear();
     this.setLocalTasks([]);
-    this.#save();
     const nothing = { whole: true, services: [], removed: [] };
-    this.#ports.update(nothing, "");
+    this.#apply(nothing, "");
+    this.#save();
     runInBackground(
       Promise.resolve(this.#options.virtualAddresses?.update(nothing, "")),
       this.#logError,
@@ -178,6 +186,7 @@ export class TrafficRouter implements AsyncDisposable {
           busy,
           closed,
           partial: true,
+          extended: true,
           nodesDigest,
           waitMs: pauseMs,
         });
@@ -203,8 +212,7 @@ export class TrafficRouter implements AsyncDisposable {
         // Program the virtual IPs before DNS starts returning them.
         await this.#options.virtualAddresses?.update(changes, port.nodeId);
         tookMs -= clock.now();
-        this.#table.apply(changes);
-        this.#ports.update(changes, port.nodeId);
+        this.#apply(changes, port.nodeId);
         tookMs += clock.now();
         this.#save();
         // Update the kernel first, because the next request tells the leader that removed tasks no
@@ -224,6 +232,16 @@ export class TrafficRouter implements AsyncDisposable {
     }
   }
 
+  #apply(changes: Omit<TrafficChanges, "seen">, nodeId: string): void {
+    this.#table.apply(changes);
+    this.#ports.update(changes, nodeId);
+    const networks = new Set(this.#table.endpointNames.networkIds);
+    runInBackground(
+      Promise.resolve(this.#options.hostLinks?.setNetworks(networks)),
+      this.#logError,
+    );
+  }
+
   async #throttle(ms: number, signal: AbortSignal): Promise<void> {
     if (ms >= 1) await pause(this.#options.clock, Math.min(ms, ROUTING_THROTTLE_MAX_MS), signal);
   }
@@ -239,11 +257,10 @@ export class TrafficRouter implements AsyncDisposable {
     this.#nodeId = saved.nodeId;
     await this.#options.virtualAddresses?.update(changes, saved.nodeId);
     if (this.#hasUpdate) return;
-    this.#table.apply(changes);
+    this.#apply(changes, saved.nodeId);
     this.names.clients = saved.services.flatMap(({ tasks }) =>
       tasks.filter(({ nodeId }) => nodeId === saved.nodeId),
     );
-    this.#ports.update(changes, saved.nodeId);
   }
 
   #save(): void {

@@ -91,7 +91,8 @@ export class UdpPort implements AsyncDisposable {
     )
       return known;
     this.#removeClient(key);
-    const backend = this.#clients.size < MAX_UDP_CLIENTS ? route.balancer.next() : undefined;
+    const backend =
+      this.#clients.size < MAX_UDP_CLIENTS ? route.balancer.nextFor(from.host) : undefined;
     if (backend === undefined) return undefined;
     const client: Client = { backend, socket: undefined, waiting: [], usedAt: clock.now() };
     this.#clients.set(key, client);

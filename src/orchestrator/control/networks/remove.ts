@@ -45,7 +45,7 @@ export function describeNetworkUse(
     (row) => attached(row.spec.TaskTemplate.Networks) || attached(row.spec.Networks),
   );
   if (service !== undefined) return `network ${id} is in use by service ${service.id}`;
-  const [container] = containers;
+  const container = containers.find(({ isNode }) => isNode !== true);
   if (container === undefined) return undefined;
   const [name] = container.names ?? [];
   const which = name === undefined ? "a container" : `container ${name}`;

@@ -4,6 +4,8 @@ import { LocalAddresses } from "../../../../../src/agent/network/overlay/local-a
 import type { NodeNetworks } from "../../../../../src/model/index.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 
+const attachNode = (): Promise<void> => Promise.resolve();
+
 describe("LocalAddresses", () => {
   const containers = [
     { nodeId: "n1", address: "10.0.1.5/24" },
@@ -25,7 +27,7 @@ describe("LocalAddresses", () => {
     };
     const own = new LocalAddresses({
       clock: new ManualClock(),
-      cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.8/24", detach }),
+      cluster: () => ({ nodeId: "n1", attachNode, attach: async () => "10.0.1.8/24", detach }),
       getLatestNetworks: () => said,
     });
     own.expect("app", "10.0.1.3");
@@ -46,7 +48,12 @@ describe("LocalAddresses", () => {
     const clock = new ManualClock();
     const own = new LocalAddresses({
       clock,
-      cluster: () => ({ nodeId: "n1", attach: async () => "", detach: async () => undefined }),
+      cluster: () => ({
+        nodeId: "n1",
+        attachNode,
+        attach: async () => "",
+        detach: async () => undefined,
+      }),
       getLatestNetworks: () => said,
     });
     own.expect("app", "10.0.1.3");
@@ -69,7 +76,7 @@ describe("LocalAddresses", () => {
       void released.push(address);
     const own = new LocalAddresses({
       clock: new ManualClock(),
-      cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.5/24", detach }),
+      cluster: () => ({ nodeId: "n1", attachNode, attach: async () => "10.0.1.5/24", detach }),
       getLatestNetworks: () => said,
     });
     await own.allocate("app", ""); // a newly started container that the engine does not list yet

@@ -1,0 +1,136 @@
+import { ENDPOINT_DOMAIN, type TrafficService, type TrafficTask } from "../../../model/index.ts";
+import type { VirtualAddresses } from "./interfaces.ts";
+
+const SERVICE_SUFFIX = `.svc.${ENDPOINT_DOMAIN}`;
+/** Matches `10-0-0-1.NAMESPACE.pod.cluster.local`, which spells out an address. */
+const ADDRESS_NAME = /^(\d{1,3}(?:-\d{1,3}){3})\.[^.]+\.pod\./;
+
+/** The records of one name in the cluster's domain. */
+export type EndpointRecords =
+  | { readonly kind: "missing" }
+  | { readonly kind: "alias"; readonly target: string }
+  | {
+      readonly kind: "records";
+      readonly addresses: readonly string[];
+      readonly services: readonly { readonly target: string; readonly port: number }[];
+    };
+
+const MISSING: EndpointRecords = { kind: "missing" };
+const EMPTY: EndpointRecords = { kind: "records", addresses: [], services: [] };
+
+/** Resolves the names of endpoints under `cluster.local`, following the Kubernetes DNS schema. */
+export class EndpointNames {
+  /** Whether a task on this node searches the domain. */
+  hasClients = false;
+  readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
+  readonly #byName = new Map<string, TrafficService>();
+
+  constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
+    this.#virtualAddresses = virtualAddresses;
+  }
+
+  /** Replaces one version of a routing table entry with the next. Ignores services. */
+  update(before: TrafficService | undefined, after: TrafficService | undefined): void {
+    // A new endpoint may already have taken over the name.
+    if (before !== undefined && this.#byName.get(before.name.toLowerCase()) === before)
+      this.#byName.delete(before.name.toLowerCase());
+    if (after?.endpoint !== undefined) this.#byName.set(after.name.toLowerCase(), after);
+  }
+
+  /** The network that all endpoints share, or nothing if there is no endpoint or no such network. */
+  get networkIds(): readonly string[] {
+    const [first] = this.#byName.values();
+    return first?.endpoint?.networkId ? [first.endpoint.networkId] : [];
+  }
+
+  clear(): void {
+    this.#byName.clear();
+  }
+
+  /**
+   * Returns a name's records, or `undefined` if it is outside the domain. While nothing uses the
+   * domain, all names are outside it, since the host's name servers may serve it.
+   */
+  find(query: string): EndpointRecords | undefined {
+    const name = query.toLowerCase();
+    const isInUse = this.hasClients || this.#byName.size > 0;
+    if (!isInUse || !`.${name}`.endsWith(`.${ENDPOINT_DOMAIN}`)) return undefined;
+    if (!name.endsWith(SERVICE_SUFFIX)) {
+      const [, dashed] = ADDRESS_NAME.exec(name) ?? [];
+      if (dashed !== undefined)
+        return { kind: "records", addresses: [dashed.replaceAll("-", ".")], services: [] };
+      return name === ENDPOINT_DOMAIN || `.${name}` === SERVICE_SUFFIX ? EMPTY : MISSING;
+    }
+    const labels = name.slice(0, -SERVICE_SUFFIX.length).split(".");
+    const service = this.#byName.get(labels.slice(-2).join("."));
+    return service === undefined ? MISSING : this.#findBelow(service, labels.slice(0, -2));
+  }
+
+  /** Resolves the labels that precede an endpoint's name. */
+  #findBelow(service: TrafficService, labels: readonly string[]): EndpointRecords {
+    const { address = "", externalName = "" } = service.endpoint ?? {};
+    const [first, second] = labels;
+    if (externalName !== "")
+      return first === undefined
+        ? { kind: "alias", target: externalName.replace(/\.$/, "") }
+        : MISSING;
+    if (first === undefined) {
+      const isBalanced = address !== "" && this.#virtualAddresses?.work === true;
+      const addresses = isBalanced ? [address] : service.tasks.map(({ host }) => host);
+      return toRecords(
+        addresses,
+        listServices(service, () => true),
+      );
+    }
+    if (second === undefined) {
+      const tasks = service.tasks.filter((task) => listInstanceNames(task).includes(first));
+      return toRecords(
+        tasks.map(({ host }) => host),
+        [],
+      );
+    }
+    const wanted = labels.join(".");
+    return toRecords(
+      [],
+      listServices(service, (label) => label === wanted),
+    );
+  }
+}
+
+function toRecords(
+  addresses: readonly string[],
+  services: readonly { readonly target: string; readonly port: number }[],
+): EndpointRecords {
+  return addresses.length + services.length === 0
+    ? MISSING
+    : { kind: "records", addresses: [...new Set(addresses)], services };
+}
+
+/** Lists the SRV targets of the ports whose `_NAME._PROTOCOL` label is accepted. */
+function listServices(
+  { name, endpoint, tasks }: TrafficService,
+  accepts: (label: string) => boolean,
+): readonly { readonly target: string; readonly port: number }[] {
+  const domain = `${name}${SERVICE_SUFFIX}`;
+  const ports = (endpoint?.ports ?? []).filter((port) =>
+    accepts(`_${port.name}._${port.protocol}`.toLowerCase()),
+  );
+  if (endpoint?.address !== "") return ports.map(({ port }) => ({ target: domain, port }));
+  return tasks.flatMap((task) => {
+    const target = `${listInstanceNames(task)[0]}.${domain}`;
+    // Clients look up the members of a headless endpoint even if it declares no port.
+    if (endpoint.ports.length === 0) return accepts("") ? [{ target, port: 0 }] : [];
+    return task.ports
+      .filter((own) =>
+        ports.some((one) => one.port === own.TargetPort && one.protocol === own.Protocol),
+      )
+      .map(({ PublishedPort = 0 }) => ({ target, port: PublishedPort }));
+  });
+}
+
+/** Lists the labels under which a task resolves, with the preferred one first. */
+function listInstanceNames({ hostname, name, host }: TrafficTask): readonly string[] {
+  return [hostname, name, host.replaceAll(/[.:]/g, "-")]
+    .filter((label) => label !== "" && !label.includes("."))
+    .map((label) => label.toLowerCase());
+}

@@ -1,0 +1,88 @@
+import type { AnswerContext } from "./answer-steps.ts";
+import { RCODE, RECORD_TYPE } from "./codes.ts";
+import type { Question } from "./question.ts";
+import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
+import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
+import { truncateReply } from "./truncate.ts";
+
+/** Maximum number of aliases to follow, which also ends a cycle. */
+const MAX_ALIASES = 8;
+const SRV_WEIGHT = 100;
+
+/** The records of one name in a zone. */
+export type ZoneRecords =
+  | { readonly kind: "missing" }
+  | { readonly kind: "alias"; readonly target: string }
+  | {
+      readonly kind: "records";
+      readonly addresses: readonly string[];
+      readonly services: readonly { readonly target: string; readonly port: number }[];
+    };
+
+/** An additional zone for which the server is authoritative, such as `cluster.local`. */
+export interface ClientZone {
+  /** Returns a name's records, or `undefined` if the name is outside the zone. */
+  find(name: string): ZoneRecords | undefined;
+  /** Returns the addresses of an alias target outside the zone, or none if the lookup fails. */
+  resolveExternal(name: string, version: 4 | 6): Promise<readonly string[]>;
+}
+
+/**
+ * Builds the response for a name in the zone. It is authoritative, because Docker Engine would
+ * otherwise repeat a failed query on the container's other name servers.
+ */
+export async function buildZoneReply(
+  question: Question,
+  zone: ClientZone,
+  context: AnswerContext,
+): Promise<Reply> {
+  const aliases: DnsRecord[] = [];
+  let name = question.name;
+  let found = zone.find(name);
+  // Stub resolvers do not follow aliases themselves.
+  while (found?.kind === "alias" && aliases.length < MAX_ALIASES) {
+    aliases.push(cnameRecord(name, found.target, 0));
+    name = found.target;
+    found = zone.find(name);
+  }
+  found ??= await resolveExternal(zone, name, question);
+  const records = listRecords(name, found).filter(
+    ({ type }) => question.type === type || question.type === RECORD_TYPE.ANY,
+  );
+  for (let left = records.length; left > 1; left--)
+    records.push(...records.splice(context.randomInt(left), 1));
+  const reply = emptyReply(question, found.kind === "missing" ? RCODE.nameError : RCODE.noError);
+  reply.authoritative = true;
+  // Some resolvers treat an empty response as a referral unless recursion is available.
+  reply.recursionAvailable = true;
+  reply.answers = [...aliases, ...records];
+  truncateReply(reply, question, context);
+  reply.edns = buildEdnsReply(question, reply);
+  return reply;
+}
+
+async function resolveExternal(
+  zone: ClientZone,
+  name: string,
+  { type }: Question,
+): Promise<ZoneRecords> {
+  const wantsAddress = type === RECORD_TYPE.A || type === RECORD_TYPE.AAAA;
+  const version = type === RECORD_TYPE.A ? 4 : 6;
+  const addresses = wantsAddress ? await zone.resolveExternal(name, version) : [];
+  return { kind: "records", addresses, services: [] };
+}
+
+function listRecords(name: string, found: ZoneRecords): readonly DnsRecord[] {
+  if (found.kind !== "records") return [];
+  return [
+    ...found.addresses.flatMap((address) => addressRecord(name, address, 0) ?? []),
+    ...found.services.map(
+      ({ target, port }): DnsRecord => ({
+        name,
+        type: RECORD_TYPE.SRV,
+        ttl: 0,
+        data: { kind: "srv", priority: 0, weight: SRV_WEIGHT, port, target },
+      }),
+    ),
+  ];
+}

@@ -1,0 +1,127 @@
+import { isIPv4 } from "node:net";
+import { BadRequestError } from "../lib/util/errors.ts";
+import {
+  type EndpointPort,
+  expandContainerSpec,
+  getDriverCapability,
+  getInstanceName,
+  isOnLostEngine,
+  isTaskReady,
+  listContainers,
+  type NodeRow,
+  type PortConfig,
+  type ServiceEndpointSpec,
+  type TaskRow,
+  type TrafficTask,
+  taskName,
+} from "../model/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
+import { shouldTaskRun } from "./plan/index.ts";
+
+/** Reports whether a task's state allows it to be a backend of its service. */
+export function isRoutable(task: TaskRow | undefined): boolean {
+  return task !== undefined && isTaskReady(task) && shouldTaskRun(task);
+}
+
+/** Returns a task's entry for its service, or `undefined` if it must not receive traffic. */
+export function toServiceBackend(view: SwarmView, task: TaskRow): TrafficTask | undefined {
+  const node = isRoutable(task) ? findReachableNode(view, task) : undefined;
+  return (
+    node && {
+      id: task.id,
+      name: taskName(task),
+      hostname: expandHostname(task, node),
+      nodeId: node.id,
+      host: node.status.address,
+      ports: task.status.ports,
+      networks: task.networks,
+    }
+  );
+}
+
+/**
+ * Returns a task's entry for an endpoint, or `undefined` if the endpoint does not select it.
+ * `networkId` is the network of the endpoint's virtual IP.
+ */
+export function toEndpointBackend(
+  view: SwarmView,
+  task: TaskRow,
+  { spec, networkId }: { readonly spec: ServiceEndpointSpec; readonly networkId: string },
+): TrafficTask | undefined {
+  const node = isSelected(spec, task) ? findReachableNode(view, task) : undefined;
+  if (node === undefined) return undefined;
+  const isProcess = getDriverCapability(task) === "processes";
+  const networks = isProcess ? [] : task.networks.filter((one) => one.networkId === networkId);
+  const overlayAddress = networks
+    .flatMap(({ addresses }) => addresses.map((address) => address.split("/")[0] ?? ""))
+    .find(isIPv4);
+  return {
+    id: task.id,
+    name: getInstanceName(task) ?? "",
+    hostname: expandHostname(task, node),
+    nodeId: node.id,
+    host: overlayAddress ?? node.status.address,
+    ports: spec.Ports.flatMap((port) => mapEndpointPort(task, port) ?? []),
+    networks,
+  };
+}
+
+function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {
+  const { Selector, Namespace, IncludeNotReady = false } = spec;
+  if (Selector === undefined || task.spec.Namespace !== Namespace) return false;
+  // Peers discover each other while they start, for example from an init container.
+  const isStarted = task.status.state === "starting" || task.status.state === "running";
+  return (
+    (IncludeNotReady ? isStarted && shouldTaskRun(task) : isRoutable(task)) &&
+    Object.entries(Selector).every(([key, value]) => task.spec.Labels?.[key] === value)
+  );
+}
+
+/** Maps an endpoint's port to the port at the task's address, if the task has it. */
+function mapEndpointPort(task: TaskRow, port: EndpointPort): PortConfig | undefined {
+  const { Protocol, Port, TargetPort } = port;
+  const target =
+    typeof TargetPort === "number"
+      ? TargetPort
+      : listContainers(task.spec)
+          .flatMap(({ Ports = [] }) => Ports)
+          .find((one) => one.Name === TargetPort && one.Protocol === Protocol)?.Port;
+  if (target === undefined) return undefined;
+  const actual =
+    getDriverCapability(task) === "processes" ? findProcessPort(task, target, Protocol) : target;
+  return actual === undefined ? undefined : { Protocol, TargetPort: Port, PublishedPort: actual };
+}
+
+/** Returns the host port of a process. A process that declares no port has only its default one. */
+function findProcessPort(
+  { status }: TaskRow,
+  target: number,
+  protocol: string,
+): number | undefined {
+  const ports = status.ports.filter(({ Protocol = "tcp" }) => Protocol === protocol);
+  const found =
+    ports.find(({ TargetPort }) => TargetPort === target) ??
+    ports.find(({ TargetPort, PublishedPort }) => TargetPort === PublishedPort);
+  return found?.PublishedPort;
+}
+
+function findReachableNode(view: SwarmView, task: TaskRow): NodeRow | undefined {
+  const node = view.nodes.get(task.nodeId);
+  return node?.status.state === "down" || isOnLostEngine(task, node) ? undefined : node;
+}
+
+/** Expands the task's hostname template as its node would. */
+function expandHostname(task: TaskRow, { id, description }: NodeRow): string {
+  const { Hostname = "" } = task.spec.ContainerSpec ?? {};
+  if (!Hostname.includes("{{")) return Hostname;
+  const { Architecture: architecture = "", OS: os = "" } = description?.Platform ?? {};
+  const service = { id: task.serviceId, name: task.serviceName, labels: task.serviceLabels };
+  const node = { id, hostname: description?.Hostname ?? "", architecture, os };
+  try {
+    return expandContainerSpec({ Hostname }, { service, node, task }).Hostname ?? "";
+  } catch (error) {
+    // A template that an earlier version accepted may exceed today's size limit.
+    if (error instanceof BadRequestError) return "";
+    throw error;
+  }
+}

@@ -10,7 +10,8 @@
 // the generated parts of docs/benchmarks.md and README.md.
 //
 // Sections (see docs/benchmarks.md): rates, costs, keys, waiting, locks, failover, start,
-// gossip, million, growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
+// gossip, million, migration,
+// growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
@@ -30,6 +31,7 @@ import { benchKeys } from "./bench/keys.ts";
 import { Loader } from "./bench/loader.ts";
 import { benchLocks } from "./bench/locks.ts";
 import { benchLostRequests } from "./bench/lost-requests.ts";
+import { benchMigration } from "./bench/migration.ts";
 import { benchMillion } from "./bench/million.ts";
 import { PAGE_SECTIONS, ResultsPage } from "./bench/page.ts";
 import { benchPlanning } from "./bench/planning.ts";
@@ -51,6 +53,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   start: benchStart,
   gossip: benchGossip,
   million: benchMillion,
+  migration: benchMigration,
   ...GROWTH_SECTIONS,
   discovery: benchDiscovery,
   flips: benchFlips,

@@ -164,9 +164,13 @@ const snapshot: CommandGroup = {
   usage: "snapshot <subcommand> [options] [args]",
   help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
+    decode: leafCommand(
+      "Prints the records of a snapshot file as JSON",
+      async () => (await import("./consul/snapshot-inspect.ts")).snapshotDecode,
+    ),
     inspect: leafCommand(
       "Describes a snapshot file",
-      async () => (await import("./consul/snapshot.ts")).snapshotInspect,
+      async () => (await import("./consul/snapshot-inspect.ts")).snapshotInspect,
     ),
     restore: leafCommand(
       "Replaces the store with a snapshot",

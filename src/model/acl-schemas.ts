@@ -79,7 +79,11 @@ export const aclWriteSchema: Schema<AclWrite> = variants<AclWrite>("kind", {
   }),
   policy: record<AclWriteVariant<"policy">>({
     kind: oneOf("policy"),
-    policy: record<RowInput<AclPolicyRow>>({ ...named, rules: text, datacenters: list(text) }),
+    policy: record<Omit<RowInput<AclPolicyRow>, "imported">>({
+      ...named,
+      rules: text,
+      datacenters: list(text),
+    }),
   }),
   role: record<AclWriteVariant<"role">>({
     kind: oneOf("role"),

@@ -23,6 +23,20 @@ export interface TemplatedPolicy {
   readonly datacenters: readonly string[];
 }
 
+/** A row that may have been restored from a Consul snapshot. */
+export interface ImportedAclRow {
+  /**
+   * What Consul reported for the row, so that tools see no change after a migration. It applies
+   * only while the row still has this `modifyIndex`.
+   */
+  readonly imported?: {
+    readonly modifyIndex: number;
+    readonly hash: string;
+    /** RFC 3339 with nanoseconds, or empty. */
+    readonly createTime: string;
+  };
+}
+
 /** The permissions that a token or role grants. */
 export interface Grants {
   readonly policies: readonly AclLink[];
@@ -36,7 +50,7 @@ export interface Grants {
  * An ACL token. `id` is the accessor ID, used to manage the token. Clients authenticate with
  * `secretId`.
  */
-export interface AclTokenRow extends ObjectRow, Grants {
+export interface AclTokenRow extends ObjectRow, Grants, ImportedAclRow {
   readonly secretId: string;
   readonly description: string;
   readonly roles: readonly AclLink[];
@@ -58,7 +72,7 @@ export interface AclTokenRow extends ObjectRow, Grants {
   readonly swarmNode?: string;
 }
 
-export interface AclPolicyRow extends ObjectRow {
+export interface AclPolicyRow extends ObjectRow, ImportedAclRow {
   readonly name: string;
   readonly description: string;
   /** The rules as submitted, in HCL or JSON. */
@@ -67,7 +81,7 @@ export interface AclPolicyRow extends ObjectRow {
   readonly datacenters: readonly string[];
 }
 
-export interface AclRoleRow extends ObjectRow, Grants {
+export interface AclRoleRow extends ObjectRow, Grants, ImportedAclRow {
   readonly name: string;
   readonly description: string;
 }

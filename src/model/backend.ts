@@ -22,7 +22,8 @@ export interface Streams {
   };
   "Snapshot.Restore": {
     readonly request: { readonly options: WriteOptions; readonly body: AsyncIterable<Uint8Array> };
-    readonly response: undefined;
+    /** What was left out of a Consul snapshot. `undefined` for Kvorum's own snapshots. */
+    readonly response: { readonly warnings: readonly string[] } | undefined;
   };
 }
 
@@ -46,5 +47,7 @@ export interface Backend {
   saveSnapshot(
     request: Streams["Snapshot.Save"]["request"],
   ): Promise<Streams["Snapshot.Save"]["response"]>;
-  restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void>;
+  restoreSnapshot(
+    request: Streams["Snapshot.Restore"]["request"],
+  ): Promise<Streams["Snapshot.Restore"]["response"]>;
 }

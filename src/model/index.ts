@@ -13,7 +13,7 @@ export { computeEventIndex, LOGS_EVENT, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } f
 export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kv.ts";
-export { readOptionsSchema, writeOptionsSchema } from "./method.ts";
+export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export {
   type MethodName,
   type MethodRequest,

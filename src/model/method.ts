@@ -54,7 +54,7 @@ type InferFields<M extends SchemaMap> = {
 };
 
 /** Total timeout for an RPC, which may be forwarded to the leader and then wait for a quorum. */
-const RPC_TIMEOUT_MS = 30_000;
+export const RPC_TIMEOUT_MS = 30_000;
 
 export const readOptionsSchema = record<ReadOptions>({
   datacenter: text,

@@ -8,6 +8,7 @@ import type {
   DatacenterCoordinates,
   JournalPayload,
   KeyringPoolResponse,
+  MethodName,
   MethodRequest,
 } from "../model/index.ts";
 import type { ServerAclSettings } from "./access/tokens.ts";
@@ -111,6 +112,8 @@ export interface ServerSettings {
 
 /** A server's dependencies. The caller owns `raft` and `rpc`, and closes them after the server. */
 export interface ServerOptions {
+  /** Called for every request. Returns the error with which to reject it, if any. */
+  readonly admit?: ((method: MethodName) => Error | undefined) | undefined;
   readonly settings: ServerSettings;
   readonly platform: Platform;
   readonly raft: RaftNode;

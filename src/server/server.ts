@@ -58,6 +58,8 @@ export interface Server extends AsyncDisposable {
   members(): readonly Member[];
   /** Transfers leadership if this server is the leader and there is another voter. */
   handOver(): Promise<void>;
+  /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
+  saveBackup(): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** Assembles a server from Raft, the state store and RPC, and starts serving requests on `rpc`. */
@@ -109,12 +111,14 @@ export function createServer(options: ServerOptions): Server {
     access: context.access,
   });
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
+  const snapshots = new SnapshotEndpoint(leaderDeps, reads, options.spoolDirectory ?? "/tmp");
   const dispatcher = new Dispatcher({
     datacenters: options.datacenters,
     leaderDeps,
     reads,
     forwarder,
-    snapshots: new SnapshotEndpoint(leaderDeps, reads, options.spoolDirectory ?? "/tmp"),
+    snapshots,
+    admit: options.admit,
     executions,
   });
   rpc.serve(dispatcher.backend(true), dispatcher.backend(false));
@@ -125,6 +129,7 @@ export function createServer(options: ServerOptions): Server {
     local: createLocalStateReader(context, () => reads.contact(), executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
+    saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
 }
@@ -191,6 +196,7 @@ interface DispatcherDeps {
   readonly reads: ReadRouter;
   readonly forwarder: LeaderForwarder;
   readonly snapshots: SnapshotEndpoint;
+  readonly admit: ServerOptions["admit"];
   readonly executions: PreparedQueryExecutor;
 }
 
@@ -201,6 +207,7 @@ class Dispatcher {
   readonly #reads: ReadRouter;
   readonly #forwarder: LeaderForwarder;
   readonly #snapshots: SnapshotEndpoint;
+  readonly #admit: ServerOptions["admit"];
   readonly #executions: PreparedQueryExecutor;
 
   constructor(options: DispatcherDeps) {
@@ -209,6 +216,7 @@ class Dispatcher {
     this.#reads = options.reads;
     this.#forwarder = options.forwarder;
     this.#snapshots = options.snapshots;
+    this.#admit = options.admit;
     this.#executions = options.executions;
   }
 
@@ -219,6 +227,8 @@ class Dispatcher {
   backend(forwarded: boolean): Backend {
     return {
       call: (method, raw, onCancel) => {
+        const rejection = this.#admit?.(method);
+        if (rejection !== undefined) return Promise.reject(rejection);
         const request = normalizeUuids(method, raw);
         return (
           (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ??
@@ -372,7 +382,7 @@ class Dispatcher {
   async #restoreSnapshot(
     request: Streams["Snapshot.Restore"]["request"],
     forwarded: boolean,
-  ): Promise<void> {
+  ): Promise<Streams["Snapshot.Restore"]["response"]> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.restoreSnapshot(request);

@@ -128,7 +128,11 @@ export class LocalAgent implements AsyncDisposable {
         members: options.members,
         intervalMs:
           settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
-        serviceToken: options.serviceToken ?? (() => ""),
+        serviceToken: (target) =>
+          (target !== undefined &&
+            this.#registrar.isConfigured(target) &&
+            options.configFileToken?.()) ||
+          (options.serviceToken?.() ?? ""),
         drop: (target) => this.#drop(target),
       }),
     );

@@ -30,7 +30,9 @@ export interface AntiEntropyOptions {
    * Returns the token for services and checks that were registered without one. If it is empty, the
    * agent token is used.
    */
-  readonly serviceToken: () => string;
+  readonly serviceToken: (
+    registering?: { readonly serviceId: string } | { readonly checkId: string },
+  ) => string;
   /**
    * Removes the local state and files of a service or check that was permanently removed from the
    * catalog. The other ID is empty.
@@ -299,7 +301,7 @@ export class AntiEntropy implements Disposable {
     const removed = await this.#register({
       service: entry,
       checks: bundledChecks,
-      token: entry.token || this.#options.serviceToken(),
+      token: entry.token || this.#options.serviceToken({ serviceId: entry.value.id }),
     });
     if (removed.services.includes(entry.value.id)) {
       if (local.serviceEntry(entry.value.id) === entry)
@@ -319,7 +321,7 @@ export class AntiEntropy implements Disposable {
     const removed = await this.#register({
       service: undefined,
       checks: [entry],
-      token: entry.token || this.#options.serviceToken(),
+      token: entry.token || this.#options.serviceToken({ checkId: entry.value.checkId }),
     }).catch((error: unknown) => {
       if (
         service === undefined ||

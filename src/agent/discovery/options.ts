@@ -49,6 +49,8 @@ export interface LocalAgentOptions {
    * empty, the backend uses the agent token.
    */
   readonly serviceToken?: () => string;
+  /** If not empty, replaces `serviceToken` for the definitions of configuration files. */
+  readonly configFileToken?: () => string;
   readonly platform: Pick<Platform, "clock" | "random" | "network"> & {
     readonly files: Files;
     readonly web?: WebClient;

@@ -255,6 +255,15 @@ export class Registrar {
     return errors;
   }
 
+  /** Reports whether a service or check comes from a configuration file. */
+  isConfigured(target: { readonly serviceId: string } | { readonly checkId: string }): boolean {
+    const registration =
+      "serviceId" in target
+        ? this.#services.get(target.serviceId)
+        : this.#checks.get(target.checkId);
+    return registration?.source === "config";
+  }
+
   #getConfiguredIds(
     registration: ReadonlyMap<string, Pick<Registration, "source">>,
   ): readonly string[] {

@@ -36,8 +36,8 @@ export function toHttpsTlsOptions({
   preferOurCiphers,
 }: Credentials): TlsOptions {
   return {
-    cert: Buffer.from(cert),
-    key: Buffer.from(key),
+    // An `auto_encrypt` client has no certificate until the servers issue one.
+    ...(cert.length === 0 ? {} : { cert: Buffer.from(cert), key: Buffer.from(key) }),
     ...(authorities.length === 0 ? {} : { ca: authorities.map((ca) => Buffer.from(ca)) }),
     // A client certificate is requested only if it is required.
     requestCert: requiresClientCertificate,

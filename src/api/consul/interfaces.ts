@@ -16,6 +16,7 @@ import type {
   ServiceDefinition,
 } from "../../model/index.ts";
 import type { CallerPolicy } from "../callers/index.ts";
+import type { ConnectionLimits } from "./connection-limits.ts";
 import type { Credentials, HttpsOptions } from "./https.ts";
 
 /** A user event as stored by an agent. */
@@ -202,6 +203,8 @@ export interface AgentApi {
   host(): Promise<JsonValue>;
   /** Absent if `enable_debug` is off. */
   readonly profiler?: Profiler | undefined;
+  /** Returns the CAs behind `auto_encrypt` certificates in PEM format, the active one first. */
+  issuingCas?(): readonly string[];
   /** Reloads the configuration. */
   reload(): Promise<void>;
   /** Leaves the cluster and stops the agent. Resolves when the response may be sent. */
@@ -241,6 +244,7 @@ export interface HttpConfig {
   /** `http_config.allow_write_http_from`: CIDR blocks. If empty, any address may write. */
   readonly allowWriteHttpFrom: readonly string[];
   readonly clientLimits: ClientLimitSettings;
+  readonly connectionLimits?: ConnectionLimits;
   /** `limits.kv_max_value_size`, bytes. */
   readonly kvMaxValueBytes: number;
   /** `limits.txn_max_req_len`, bytes. */

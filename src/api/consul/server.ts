@@ -1,10 +1,4 @@
-import {
-  createServer,
-  type IncomingMessage,
-  type Server,
-  type ServerOptions,
-  type ServerResponse,
-} from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import {
@@ -18,20 +12,19 @@ import {
 import { assert } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
+import {
+  buildServerOptions,
+  type ConnectionLimits,
+  limitResponseTime,
+  requiresNodeHttp,
+} from "./connection-limits.ts";
 import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { FastPath } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
 import { applyTlsOptions, type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions } from "./https.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
-import {
-  CLOSE_GRACE_MS,
-  DEFAULT_HANDSHAKE_TIMEOUT_MS,
-  HEAD_TIMEOUT_MS,
-  MAX_HEAD_BYTES,
-  REQUEST_TIMEOUT_MS,
-  TIMEOUT_CHECK_INTERVAL_MS,
-} from "./limits.ts";
+import { CLOSE_GRACE_MS, DEFAULT_HANDSHAKE_TIMEOUT_MS } from "./limits.ts";
 import { RequestSequencer } from "./pipeline.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { writeHead } from "./send.ts";
@@ -105,14 +98,18 @@ function installFastPath(server: Server | SecureServer, context: HttpContext): F
   const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
   const accept = server.listeners(eventName);
   server.removeAllListeners(eventName);
-  const fastPath = new FastPath(context, (socket) => {
+  const bypasses = requiresNodeHttp(getConnectionLimits(context));
+  const handOff = (socket: Socket): void => {
     for (const listener of accept) listener.call(server, socket);
-  });
+  };
+  const fastPath = new FastPath(context, handOff);
   server.on(eventName, (socket: Socket) => {
     // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled
     // only after the handshake.
     socket.allowHalfOpen = true;
-    if (!socket.destroyed) fastPath.take(socket);
+    if (socket.destroyed) return;
+    if (bypasses) handOff(socket);
+    else fastPath.take(socket);
   });
   return fastPath;
 }
@@ -121,25 +118,27 @@ function requestHandler(
   context: HttpContext,
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const handle = createApp(context).callback();
-  const pipeline = new RequestSequencer(context.routeContext.platform.clock);
-  return (request, response) =>
+  const { clock } = context.routeContext.platform;
+  const pipeline = new RequestSequencer(clock);
+  const limits = getConnectionLimits(context);
+  return (request, response) => {
+    limitResponseTime(response, limits, clock);
     pipeline.enqueue(request, response, () => void handle(request, response));
+  };
 }
 
-const SERVER_OPTIONS: ServerOptions = {
-  maxHeaderSize: MAX_HEAD_BYTES,
-  requireHostHeader: false, // Validated by middleware, to match Go's error message.
-  headersTimeout: HEAD_TIMEOUT_MS,
-  requestTimeout: REQUEST_TIMEOUT_MS,
-  keepAliveTimeout: 0, // Never close idle connections: the client may be unable to reconnect.
-  connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
-  noDelay: true,
-};
+function getConnectionLimits({ routeContext }: HttpContext): ConnectionLimits {
+  return routeContext.config.connectionLimits ?? {};
+}
 
 type Serve = (request: IncomingMessage, response: ServerResponse) => void;
 
 function createHttpServer(serve: Serve, context: HttpContext): Server {
-  return attachHandlers(createServer(SERVER_OPTIONS), serve, context);
+  return attachHandlers(
+    createServer(buildServerOptions(getConnectionLimits(context))),
+    serve,
+    context,
+  );
 }
 
 /** Creates an HTTPS server. Throws `config` if the credentials are invalid. */
@@ -154,7 +153,12 @@ function createHttpsServer(
     handshakeTimeoutMs > 0 ? handshakeTimeoutMs : DEFAULT_HANDSHAKE_TIMEOUT_MS;
   const options = toHttpsTlsOptions(credentials);
   const server = withTlsConfigErrors(
-    () => new SecureServer({ ...SERVER_OPTIONS, ...options, handshakeTimeout }),
+    () =>
+      new SecureServer({
+        ...buildServerOptions(getConnectionLimits(context)),
+        ...options,
+        handshakeTimeout,
+      }),
   );
   applyTlsOptions(server, options);
   rejectPlainHttp(server, context.routeContext.platform.clock, handshakeTimeout);

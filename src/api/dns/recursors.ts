@@ -12,7 +12,7 @@ import type { DnsMetrics } from "./metrics.ts";
 import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
 import type { DnsSettings } from "./settings.ts";
 
-type RecursorSettings = Pick<DnsSettings, "recursors" | "recursorTimeoutMs">;
+type RecursorSettings = Pick<DnsSettings, "recursors" | "recursorStrategy" | "recursorTimeoutMs">;
 
 const NO_ERROR = 0;
 const NAME_ERROR = 3;
@@ -53,7 +53,7 @@ export class Recursors {
     }
     this.#inFlight += 1;
     try {
-      for (const recursor of settings.recursors) {
+      for (const recursor of this.#order(settings)) {
         const answer = await this.#tryRecursor(
           recursor,
           question,
@@ -85,6 +85,14 @@ export class Recursors {
     if (answer !== undefined && isTruncated(answer))
       answer = (await this.forward(question, "tcp", settings)) ?? answer;
     return answer === undefined ? [] : decodeRecords(answer);
+  }
+
+  #order({ recursors, recursorStrategy }: RecursorSettings): readonly string[] {
+    if (recursorStrategy !== "random") return recursors;
+    const remaining = [...recursors];
+    return recursors.flatMap(() =>
+      remaining.splice(this.#platform.random.int(remaining.length), 1),
+    );
   }
 
   async #tryRecursor(

@@ -31,6 +31,8 @@ export interface DnsSettings {
   readonly cacheMaxAgeMs: number;
   /** Upstream servers as `ip:port`, tried in order. */
   readonly recursors: readonly string[];
+  /** `random` shuffles the recursors for each query. */
+  readonly recursorStrategy?: string;
   readonly recursorTimeoutMs: number;
 }
 

@@ -1,24 +1,46 @@
 import { createReadStream, createWriteStream } from "node:fs";
-import { open, rename, rm } from "node:fs/promises";
+import { rename, rm } from "node:fs/promises";
+import { extname } from "node:path";
+import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type Client, createStatusError } from "../../api/client/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
+import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
+import { parseJson } from "../../lib/util/json-parse.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
-import type { Flags } from "../flags.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
+import { escapeText } from "../escape.ts";
+import { getFileArgument, KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
+
+const FILE_NAME_PARTS = ["version", "dc", "node", "status"];
 
 export const snapshotSave: Command = {
   usage: "snapshot save [options] FILE",
   help: "Saves a point-in-time snapshot of the store. The snapshot is verified before it is moved to FILE.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    {
+      name: "append-filename",
+      kind: "string",
+      help: "Comma-separated details to add to the file name: version, dc, node and status.",
+    },
+  ],
   async run(flags, terminal) {
-    const path = getFileArgument(flags);
-    if (typeof path === "object") return failCommand(terminal, path.error);
-    return withApiClient({ flags, terminal, errorPrefix: "Error saving snapshot" }, (client) =>
-      save(client, path, terminal),
+    const path = getFileArgument(flags, terminal);
+    if (path === undefined) return 1;
+    const parts = flags.string("append-filename").match(/[^,\s]+/g) ?? [];
+    const unknown = parts.find((part) => !FILE_NAME_PARTS.includes(part));
+    if (unknown !== undefined)
+      return failCommand(
+        terminal,
+        `-append-filename: "${unknown}" is not one of ${FILE_NAME_PARTS.join(", ")}`,
+      );
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error saving snapshot" },
+      async (client) => save(client, await appendToFileName(client, path, parts), terminal),
     );
   },
 };
@@ -62,67 +84,54 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
 
 export const snapshotRestore: Command = {
   usage: "snapshot restore [options] FILE",
-  help: "Replaces the store with a snapshot. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
+  help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  async run(flags, terminal) {
-    const path = getFileArgument(flags);
-    if (typeof path === "object") return failCommand(terminal, path.error);
-    try {
-      await (await open(path)).close();
-    } catch (error) {
-      return failCommand(
-        terminal,
-        `Error opening snapshot file: ${toFileError(error, "open", path).message}`,
+  flags: [KEY_FILE_FLAG],
+  run: (flags, terminal) =>
+    withSnapshotFile(flags, terminal, async (openArchive, isRereadable) => {
+      // A wrong key or a damaged encrypted file is reported before the upload starts.
+      if (isRereadable) for await (const _ of openArchive());
+      return withApiClient({ flags, terminal, errorPrefix: "Error restoring snapshot" }, (client) =>
+        restore(client, openArchive(), terminal),
       );
-    }
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Error restoring snapshot" },
-      async (client) => {
-        await client.ask("PUT", "/v1/snapshot", { body: createReadStream(path) });
-        terminal.print("Restored snapshot");
-        return 0;
-      },
-    );
-  },
+    }),
 };
 
-export const snapshotInspect: Command = {
-  usage: "snapshot inspect [options] FILE",
-  help: "Verifies a snapshot file and prints its metadata.",
-  async run(flags, terminal) {
-    const path = getFileArgument(flags);
-    if (typeof path === "object") return failCommand(terminal, path.error);
-    try {
-      await (await open(path)).close();
-      const header = await inspectArchive(createReadStream(path));
-      const rows: readonly (readonly [string, string | number])[] = [
-        ["ID", header.id],
-        ["Size", header.sizeBytes],
-        ["Index", header.index],
-        ["Term", header.term],
-        ["Version", header.version],
-      ];
-      for (const [name, value] of rows) terminal.print(`${name.padEnd(13)}${value}`);
-      terminal.print("");
-      return 0;
-    } catch (error) {
-      if (error instanceof KvorumError)
-        return failCommand(terminal, `Error verifying snapshot: ${error.message}`);
-      if (error instanceof Error && "code" in error)
-        return failCommand(
-          terminal,
-          `Error opening snapshot file: ${toFileError(error, "open", path).message}`,
-        );
-      throw error;
-    }
-  },
-};
+async function restore(
+  client: Client,
+  archive: AsyncIterable<Uint8Array>,
+  terminal: Terminal,
+): Promise<number> {
+  const { body } = await client.ask("PUT", "/v1/snapshot", { body: Readable.from(archive) });
+  const report = body.length === 0 ? null : parseJson(body.toString("utf8"));
+  const warnings = isJsonObject(report) ? report["Warnings"] : undefined;
+  for (const warning of isJsonArray(warnings) ? warnings : [])
+    terminal.print(escapeText(String(warning)));
+  terminal.print("Restored snapshot");
+  return 0;
+}
 
-/** Returns the single FILE argument, or a usage error. */
-function getFileArgument(flags: Flags): string | { readonly error: string } {
-  const [path] = flags.rest;
-  if (path === undefined) return { error: "Missing FILE argument" };
-  return flags.rest.length > 1 ? { error: formatTooManyArguments(flags, "1") } : path;
+/** Inserts details of the agent before the extension of `path`, as `-append-filename` requests. */
+async function appendToFileName(
+  client: Client,
+  path: string,
+  parts: readonly string[],
+): Promise<string> {
+  if (parts.length === 0) return path;
+  const self = await client.json("GET", "/v1/agent/self");
+  const read = (...names: readonly string[]): string =>
+    String(names.reduce((at, name) => (isJsonObject(at) ? (at[name] ?? "") : ""), self));
+  const details: Readonly<Record<string, string>> = {
+    version: read("Config", "Version"),
+    dc: read("Config", "Datacenter"),
+    node: read("Config", "NodeName"),
+    status: read("Stats", "consul", "leader") === "true" ? "leader" : "follower",
+  };
+  const suffix = FILE_NAME_PARTS.filter((part) => parts.includes(part))
+    .map((part) => `-${details[part]?.replaceAll("/", "_")}`)
+    .join("");
+  const extension = extname(path);
+  return path.slice(0, path.length - extension.length) + suffix + extension;
 }
 
 /** Writes a stream to a new file and syncs it. */

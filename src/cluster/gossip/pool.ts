@@ -1,5 +1,6 @@
 import { pause } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { getAdvertisedReconnectTimeoutMs } from "./consul/tags.ts";
 import { Coordinates } from "./coordinates.ts";
 import {
   type Address,
@@ -325,6 +326,7 @@ export class GossipPool implements Gossip {
       serf: {
         ...common,
         reconnectTimeoutMs: settings.reconnectTimeoutMs ?? 72 * HOUR_MS,
+        getReconnectTimeoutMs: getAdvertisedReconnectTimeoutMs,
         tombstoneTimeoutMs: settings.tombstoneTimeoutMs ?? 24 * HOUR_MS,
         reconnectIntervalMs: settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS,
         retransmitMult: timing.retransmitMult,

@@ -88,12 +88,12 @@ export class OutgoingCalls {
   }
 
   /** Uploads a snapshot. Resolves when the peer has received and applied all of it. */
-  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
     const id = this.#newId();
     const out = new OutgoingStream();
     this.#uploads.set(id, out);
-    return new Promise<void>((resolve, reject) => {
-      this.#calls.set(id, { resolve: () => resolve(), reject, deadline: undefined });
+    return new Promise((resolve, reject) => {
+      this.#calls.set(id, { resolve, reject, deadline: undefined });
       this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Restore", request]));
       out
         .pump(chunks, (chunk) =>

@@ -181,7 +181,7 @@ export class Link {
   }
 
   /** See `OutgoingCalls.upload`. */
-  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
     const refused = this.#getSendError();
     return refused === undefined ? this.#calls.upload(request, chunks) : Promise.reject(refused);
   }

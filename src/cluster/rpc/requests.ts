@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { record, type Schema, SchemaError } from "../../lib/util/schema.ts";
+import { list, optional, record, type Schema, SchemaError, text } from "../../lib/util/schema.ts";
 import {
   type MethodName,
   type MethodRequest,
@@ -56,3 +56,8 @@ export function decodeStreamRequest(name: unknown, value: unknown): StreamReques
     return { name, request: decode(`request of stream ${name}`, restore, value) };
   throw new BadRequestError(`Unknown stream "${String(name).slice(0, 100)}"`);
 }
+
+/** Decodes the result of a restore. Older servers send none. */
+export const restoreResponse = optional(
+  record<NonNullable<Streams["Snapshot.Restore"]["response"]>>({ warnings: list(text) }),
+);

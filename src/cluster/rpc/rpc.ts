@@ -24,6 +24,7 @@ import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 import { Peers } from "./peers.ts";
 import { ProtocolErrorLog } from "./protocol-error-log.ts";
+import { restoreResponse } from "./requests.ts";
 import {
   mayRequestCertificate,
   type PeerGuard,
@@ -259,9 +260,9 @@ export class Rpc implements AsyncDisposable {
   async restoreSnapshot(
     to: RpcTarget,
     request: Streams["Snapshot.Restore"]["request"],
-  ): Promise<void> {
+  ): Promise<Streams["Snapshot.Restore"]["response"]> {
     const { body, ...rest } = request;
-    await (await this.#getLink(to)).upload(rest, body);
+    return restoreResponse(await (await this.#getLink(to)).upload(rest, body), "response");
   }
 
   /** Sets the handler for certificate signing requests. Until then, they are rejected. */

@@ -228,7 +228,7 @@ export class IncomingCalls {
     handler
       .restoreSnapshot({ ...STABLE_SHAPE, ...request, body })
       .then(
-        () => this.#respond(id, undefined),
+        (response) => this.#respond(id, response),
         (error: unknown) => this.#fail(id, error),
       )
       .finally(() => this.#uploads.delete(id))

@@ -89,7 +89,7 @@ async function checkFormat({
     throw new KvorumError(
       "disk",
       `Cannot open data directory "${folder}": it belongs to a Consul server ("raft/raft.db"), whose log is in another format. ` +
-        "Choose an empty directory, and bring the keys over with `kv export` there and `kv import` here",
+        "Run `consul snapshot save`, move the directory away, start Kvorum, and run `kvorum snapshot restore`",
     );
   }
   const file = encryption?.format ?? new FormatFile(files, folder);

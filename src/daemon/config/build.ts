@@ -5,6 +5,7 @@ import { type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
 import { readAgentSettings } from "./agent.ts";
 import { readAuditSinks } from "./audit.ts";
 import { autoConfig, checkAutoConfig } from "./auto-config.ts";
+import { readBackupSettings } from "./backup.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
 import { DEFAULT_SETTINGS, DEV_DEFAULT_SETTINGS } from "./defaults.ts";
 import { readDnsConfig } from "./dns.ts";
@@ -12,6 +13,7 @@ import { findKeysByEffect } from "./effects.ts";
 import { readEngineSettings } from "./engine.ts";
 import { readGossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
+import { removeCloudAutoJoin, validateLaterSettings } from "./later-rules.ts";
 import { mergeSettings } from "./merge.ts";
 import { ConfigReader } from "./reader.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
@@ -19,6 +21,11 @@ import type { SettingsTree } from "./settings.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import { readSettings } from "./table/entry.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./table/http.ts";
+import {
+  HTTP_CONNECTION_SETTINGS,
+  LATER_GENERAL_SETTINGS,
+  REQUEST_LIMIT_SETTINGS,
+} from "./table/later.ts";
 import { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
 import { GENERAL_SETTINGS } from "./table/node.ts";
 import { readTlsSettings } from "./tls.ts";
@@ -60,12 +67,14 @@ export function buildConfig({
   readonly devMode: boolean;
   readonly host: HostInfo;
 }): RuntimeConfig {
-  const explicit = mergeSettings(settings);
-  const emptyLists: string[] = [];
+  const addressWarnings: string[] = [];
+  const explicit = removeCloudAutoJoin(mergeSettings(settings), (text) =>
+    addressWarnings.push(text),
+  );
   const merged = expandAddressLists(
     mergeSettings([DEFAULT_SETTINGS, ...(devMode ? [DEV_DEFAULT_SETTINGS] : []), explicit]),
     host.interfaces,
-    (text) => emptyLists.push(text),
+    (text) => addressWarnings.push(text),
   );
   const reader = new ConfigReader(merged);
   const nodeName =
@@ -96,6 +105,7 @@ export function buildConfig({
     gossip,
   });
   validateSettings(reader, { devMode, nodeName, datacenter, contentPath });
+  validateLaterSettings(reader);
   if (reader.errors.length > 0) throw new ConfigError(formatErrorList(reader.errors));
   checkServerPort(config.server, ports);
   checkAutoConfig(config);
@@ -104,7 +114,7 @@ export function buildConfig({
   return deepFreeze({
     ...config,
     warnings: [
-      ...emptyLists,
+      ...addressWarnings,
       ...reader.warnings,
       ...getStartupWarnings(reader, nodeName),
       ...getIgnoredKeyWarnings(explicit),
@@ -129,6 +139,8 @@ function assemble(
   const expect = reader.number("bootstrap_expect", 0);
   return {
     ...readSettings(reader, GENERAL_SETTINGS),
+    ...readSettings(reader, LATER_GENERAL_SETTINGS),
+    requestLimits: readSettings(reader, REQUEST_LIMIT_SETTINGS),
     devMode,
     server: reader.bool("server"),
     datacenter,
@@ -156,6 +168,7 @@ function assemble(
     autoConfig: autoConfig(reader),
     dns: readDnsConfig(reader, addresses.dnsListen),
     log: logSettings(reader),
+    backup: readBackupSettings(reader),
     audit: readAuditSinks(reader),
     telemetry: readSettings(reader, TELEMETRY_SETTINGS),
     join: readSettings(reader, JOIN_SETTINGS),
@@ -179,6 +192,7 @@ function httpSettings(
 ): HttpSettings {
   return {
     ...readSettings(reader, HTTP_SETTINGS),
+    connectionLimits: readSettings(reader, HTTP_CONNECTION_SETTINGS),
     listen: httpListen,
     secureListen: httpsListen,
     unixSocket: readSettings(reader, UNIX_SOCKET_SETTINGS),

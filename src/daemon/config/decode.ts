@@ -130,6 +130,10 @@ function decodeValue(
           context,
         );
       return decodeObject(value, kind.keys(), path, context);
+    case "unsupported":
+      return isUnset(value)
+        ? undefined
+        : addTypeError(`'${path}' is not supported by Kvorum`, context);
     case "opaque":
       return opaque(value);
     default:
@@ -197,6 +201,12 @@ function decodeMap(
     if (decoded !== undefined) out.push([key, decoded]);
   }
   return Object.fromEntries(out); // The keys are user-defined, so one may be "__proto__".
+}
+
+/** Reports whether a value is empty, or names the default namespace or partition. */
+function isUnset(value: JsonValue | undefined): boolean {
+  if (typeof value === "object" && value !== null) return Object.values(value).every(isUnset);
+  return !value || value === "default";
 }
 
 function opaque(value: JsonValue): SettingValue | undefined {

@@ -45,12 +45,12 @@ function flag(name: string, kind: AgentFlagKind, help: string): AgentFlag {
 /** All flags of `consul agent` 1.8.7. */
 export const AGENT_FLAGS: readonly AgentFlag[] = [
   ...SOURCES,
-  ...buildFlags(ALL_SETTINGS.filter(({ own = false }) => !own)),
+  ...buildFlags(ALL_SETTINGS.filter(({ own, later }) => !(own || later))),
 ].sort((a, b) => (a.name < b.name ? -1 : 1));
 
-/** Flags that are specific to Kvorum. */
+/** Flags that are specific to Kvorum, or that Consul added after 1.8.7. */
 export const KVORUM_AGENT_FLAGS: readonly AgentFlag[] = buildFlags(
-  ALL_SETTINGS.filter(({ own = false }) => own),
+  ALL_SETTINGS.filter(({ own, later }) => own || later),
 );
 
 function buildFlags(settings: readonly SettingEntry[]): readonly AgentFlag[] {

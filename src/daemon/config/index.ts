@@ -1,6 +1,7 @@
 export type { AccessConfig, AgentTokens } from "./access.ts";
 export { LAST_ADDRESS_FILE } from "./addresses.ts";
 export type { AutoConfig, AutoConfigAuthorization } from "./auto-config.ts";
+export type { BackupSettings } from "./backup.ts";
 export { buildConfig, type HostInfo } from "./build.ts";
 export { buildDebugConfig } from "./debug-config.ts";
 export { ConfigError } from "./decode.ts";

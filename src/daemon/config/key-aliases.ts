@@ -35,6 +35,9 @@ const KEY_ALIASES: readonly KeyAlias[] = [
   { from: "use_streaming_backend", to: undefined },
   { from: "rpc.enable_streaming", to: undefined },
   { from: "telemetry.retry_failed_configuration", to: undefined },
+  { from: "telemetry.retry_failed_connection", to: undefined, value: (on) => on || undefined },
+  { from: "tls.https.verify_server_hostname", to: undefined, value: (on) => (on ? undefined : on) },
+  { from: "tls.defaults.use_auto_cert", to: "tls.grpc.use_auto_cert" },
   { from: "recursor", to: "recursors", value: (address) => [address] },
   { from: "statsd_addr", to: "telemetry.statsd_address" },
   { from: "statsite_addr", to: "telemetry.statsite_address" },
@@ -49,7 +52,7 @@ const KEY_ALIASES: readonly KeyAlias[] = [
  * Sections that have no keys in this version. Any keys left in them are reported with their full
  * path.
  */
-const FOREIGN_SECTIONS = ["ui_config", "rpc"];
+const FOREIGN_SECTIONS = ["rpc"];
 
 /**
  * Translates keys from other Consul versions to their canonical names. Also returns the paths of
@@ -71,6 +74,8 @@ export function translateKeyAliases(raw: JsonObject): {
   }
   for (const key of Object.keys(settings))
     if (DEFINITIONS.has(key.toLowerCase())) settings[key] = withArgs(key, settings[key] ?? null);
+  // The dot in this key, which Consul had from 1.9 to 1.12, cannot be part of a path.
+  take(settings, ["telemetry", "disable_compat_1.9"]);
   const tlsDefaults = isJsonObject(unwrapBlock(getAtPath(settings, ["tls"]) ?? null))
     ? take(settings, ["tls", "defaults"])
     : undefined;
@@ -131,7 +136,9 @@ function take(tree: Tree, [name = "", ...rest]: readonly string[]): JsonValue | 
     delete tree[key];
     return value;
   }
-  const inner: Tree = { ...(unwrapBlock(value ?? null) as JsonObject) };
+  const section = unwrapBlock(value ?? null);
+  if (!isJsonObject(section)) return undefined;
+  const inner: Tree = { ...section };
   const taken = take(inner, rest);
   tree[key] = inner as JsonObject;
   return taken;

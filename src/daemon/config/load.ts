@@ -67,11 +67,13 @@ export async function loadConfig({
     fromFlags,
     ...hcl.map((source) => source.settings),
   ]);
-  const config = buildConfig({
-    settings: applyOverride(settings, override),
-    devMode: flags.get("dev") === true,
-    host,
-  });
+  const config = explainSkippedFiles(skipped, () =>
+    buildConfig({
+      settings: applyOverride(settings, override),
+      devMode: flags.get("dev") === true,
+      host,
+    }),
+  );
   if (config.dataDir !== "" && (await files.kind(config.dataDir)) === "file")
     throw new ConfigError(`data_dir ${JSON.stringify(config.dataDir)} is not a directory`);
   return skipped.length === 0
@@ -98,6 +100,19 @@ export async function loadDefinitions(
     services: each.flatMap((reader) => [...reader.trees("services"), ...reader.trees("service")]),
     checks: each.flatMap((reader) => [...reader.trees("checks"), ...reader.trees("check")]),
   };
+}
+
+/** Adds the skipped files to the error of `build`, because they may hold the missing settings. */
+function explainSkippedFiles(
+  skipped: readonly string[],
+  build: () => RuntimeConfig,
+): RuntimeConfig {
+  try {
+    return build();
+  } catch (error) {
+    if (!(error instanceof ConfigError) || skipped.length === 0) throw error;
+    throw new ConfigError([error.message, ...skipped].join("\n"), { cause: error });
+  }
 }
 
 function applyOverride(

@@ -3,6 +3,7 @@ import type { AccessConfig } from "./access.ts";
 import type { AgentSettings } from "./agent.ts";
 import type { AuditSink } from "./audit.ts";
 import type { AutoConfig } from "./auto-config.ts";
+import type { BackupSettings } from "./backup.ts";
 import type { DnsConfig } from "./dns.ts";
 import type { ListenAddress } from "./ip.ts";
 import type { SettingsTree } from "./settings.ts";
@@ -15,6 +16,11 @@ import type {
   UI_SETTINGS,
   UNIX_SOCKET_SETTINGS,
 } from "./table/http.ts";
+import type {
+  HTTP_CONNECTION_SETTINGS,
+  LATER_GENERAL_SETTINGS,
+  REQUEST_LIMIT_SETTINGS,
+} from "./table/later.ts";
 import type { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
 import type { GENERAL_SETTINGS } from "./table/node.ts";
 import type { TlsSettings } from "./tls.ts";
@@ -39,6 +45,7 @@ export type RaftSettings = SettingValues<typeof RAFT_SETTINGS>;
 export type LimitSettings = SettingValues<typeof LIMIT_SETTINGS>;
 
 export interface HttpSettings extends SettingValues<typeof HTTP_SETTINGS> {
+  readonly connectionLimits: SettingValues<typeof HTTP_CONNECTION_SETTINGS>;
   readonly listen: readonly ListenAddress[];
   /** HTTPS listen addresses. Empty if HTTPS is disabled. */
   readonly secureListen: readonly ListenAddress[];
@@ -119,7 +126,9 @@ export interface EngineSettings {
  * The complete configuration of an agent, merged, validated and frozen. All durations are in
  * milliseconds.
  */
-export interface RuntimeConfig extends SettingValues<typeof GENERAL_SETTINGS> {
+export interface RuntimeConfig
+  extends SettingValues<typeof GENERAL_SETTINGS>,
+    SettingValues<typeof LATER_GENERAL_SETTINGS> {
   readonly devMode: boolean;
   /** Where a server listens for the Kubernetes API. A port of -1 disables it. */
   readonly kubernetes: { readonly address: string; readonly port: number };
@@ -154,9 +163,11 @@ export interface RuntimeConfig extends SettingValues<typeof GENERAL_SETTINGS> {
   readonly taggedAddresses: Readonly<Record<string, string>>;
   readonly gossip: GossipSettings;
 
+  readonly backup: BackupSettings;
   readonly raft: RaftSettings;
   readonly autopilot: AutopilotSettings;
   readonly limits: LimitSettings;
+  readonly requestLimits: SettingValues<typeof REQUEST_LIMIT_SETTINGS>;
   readonly http: HttpSettings;
   readonly tls: TlsSettings;
   readonly autoConfig: AutoConfig;

@@ -3,11 +3,11 @@ import { getIpFamily, isAnyAddress } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
-/** The `tls_cipher_suites` values that Consul 1.8.7 accepts, determined by testing each one. */
+/** The `tls_cipher_suites` values that current Consul accepts. */
 const CIPHERS: ReadonlySet<string> = new Set(
   ["RSA", "ECDSA"].flatMap((by) =>
     words(
-      "AES_128_CBC_SHA AES_256_CBC_SHA AES_128_CBC_SHA256 AES_128_GCM_SHA256 AES_256_GCM_SHA384",
+      "AES_128_CBC_SHA AES_256_CBC_SHA AES_128_CBC_SHA256 AES_128_GCM_SHA256 AES_256_GCM_SHA384 CHACHA20_POLY1305_SHA256",
     ).map((how) => `TLS_ECDHE_${by}_WITH_${how}`),
   ),
 );

@@ -114,6 +114,7 @@ function openSslName(name: string): string {
   return name
     .replace(/^TLS_/, "")
     .replace("_WITH_AES_", "-AES")
+    .replace("_WITH_CHACHA20_POLY1305_SHA256", "-CHACHA20-POLY1305")
     .replace("_CBC", "")
     .replaceAll("_", "-");
 }

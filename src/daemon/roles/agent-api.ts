@@ -71,6 +71,7 @@ export function createAgentApi(
     host: async () => (await platform.machine?.report()) ?? {},
     profiler: config.http.debug ? platform.profiler : undefined,
     receive: (event) => events.receive(event),
+    issuingCas: () => agent.issuingCas,
     reload: () => agent.reload(),
     leave: () => agent.leave(),
     metrics: platform.metricsView ?? NO_METRICS,

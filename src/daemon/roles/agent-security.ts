@@ -76,6 +76,17 @@ export class AgentSecurity {
     return this.#identity;
   }
 
+  /** The current TLS settings, including reloaded ones. */
+  get settings(): RuntimeConfig["tls"] {
+    return this.#config.tls;
+  }
+
+  /** The CAs behind `auto_encrypt` certificates, in PEM format. Empty if the feature is off. */
+  get issuingCas(): readonly string[] {
+    if (this.#config.tls.autoEncrypt) return this.#identity?.authorities ?? [];
+    return this.#current.givesCertificates ? this.#clusterCas : [];
+  }
+
   /** Whether unauthenticated clients can obtain certificates (`auto_encrypt.allow_tls`). */
   get allowsAutoEncrypt(): boolean {
     return this.#config.tls.givesCertificates && this.#current.givesCertificates;

@@ -63,6 +63,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       platform,
       datacenter: config.datacenter,
       holdMs: config.rpcHoldTimeoutMs,
+      timeoutMs: config.rpcClientTimeoutMs,
       defaultWaitMs: config.defaultQueryTimeMs,
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });

@@ -9,10 +9,13 @@ import { type HttpServer, startHttp } from "../../api/consul/index.ts";
 import type { DnsServer, LocalReads } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
+import { applyDefaultToken } from "./access/default-token.ts";
 import { createAclBackends } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
 import { ApiMetricsBackend } from "./api-metrics.ts";
+import { runAutoReload } from "./auto-reload.ts";
 import { startDnsIfConfigured } from "./dns.ts";
+import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
@@ -68,6 +71,7 @@ export async function startAgentComponents(
         }),
       );
   }
+  startOptionalTasks(agent, options, scope);
   const { clock, random, log } = platform;
   const acl = config.access.enabled
     ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs }
@@ -82,13 +86,16 @@ export async function startAgentComponents(
   scope.use(readCache);
   const dns = await startDnsIfConfigured({
     options,
-    backend,
-    cache: readCache,
+    backend: backends.dns,
+    cache: {
+      get: (method, request, ...rest) =>
+        readCache.get(method, applyDefaultToken(request, acl ? tokens.all.dns : ""), ...rest),
+    },
     local: reads && backends.guardReads(reads),
     scope,
   });
   scope.use(tokens.onChange(() => dns?.clearCache()));
-  const secure = await loadHttpsOptions(config, platform.files);
+  const secure = await loadHttpsOptions(config, platform.files, agent.identity);
   if (config.http.secureListen.length > 0 && secure === undefined)
     platform.log.logger
       .named("agent")
@@ -120,6 +127,19 @@ export async function startAgentComponents(
     dns,
     watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope),
   };
+}
+
+function startOptionalTasks(
+  agent: RunningNode | RunningClient,
+  { config, platform, readConfig }: NodeOptions,
+  scope: Scope,
+): void {
+  if (config.hostMetrics && platform.machine !== undefined)
+    scope.use(startHostMetrics(platform.machine, platform));
+  if (config.autoReload && readConfig !== undefined)
+    scope.spawn("automatic reload", (signal) =>
+      runAutoReload({ platform, readConfig, reload: () => agent.reload() }, signal),
+    );
 }
 
 function remoteExec(backend: Backend, { config, platform }: NodeOptions): RemoteExec {

@@ -13,7 +13,7 @@ import type { NodeOptions } from "./options.ts";
 interface DnsDeps {
   readonly options: NodeOptions;
   readonly backend: Backend;
-  readonly cache: ReadCache;
+  readonly cache: Pick<ReadCache, "get">;
   readonly local: LocalReads | undefined;
   readonly scope: Scope;
 }

@@ -25,6 +25,7 @@ export function buildHttpConfig(config: RuntimeConfig): HttpConfig {
     blockEndpoints: config.http.blockEndpoints,
     allowWriteHttpFrom: config.http.allowWriteHttpFrom,
     clientLimits: getHttpClientLimits(config),
+    connectionLimits: config.http.connectionLimits,
     kvMaxValueBytes: config.limits.kvMaxValueBytes,
     txnMaxBytes: config.limits.txnMaxReqBytes,
     defaultQueryTimeMs: config.defaultQueryTimeMs,

@@ -4,6 +4,12 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeAsciiText } from "../../lib/util/text-file.ts";
 import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
 
+/** A certificate from `auto_encrypt` and its key, in PEM format. */
+interface IssuedCertificate {
+  readonly certificate: string;
+  readonly key: string;
+}
+
 /**
  * Returns the HTTPS listener options, or `undefined` if HTTPS is not configured. Rejects with
  * `config` if the certificate files are unusable.
@@ -11,39 +17,49 @@ import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
 export async function loadHttpsOptions(
   config: RuntimeConfig,
   files: Files,
+  identity?: IssuedCertificate,
 ): Promise<HttpsOptions | undefined> {
   const { http, limits } = config;
   if (!isHttpsEnabled(config)) return undefined;
   return {
     listenAddresses: http.secureListen,
-    credentials: await loadHttpsCredentials(config, files),
+    credentials: await loadHttpsCredentials(config, files, identity),
     handshakeTimeoutMs: limits.httpsHandshakeTimeoutMs,
   };
 }
 
 /**
- * Reports whether to open an HTTPS listener. A port without a certificate or key opens none, since
- * no handshake could succeed. It is not an error, because Consul accepts it and its client tests
+ * Reports whether to open an HTTPS listener. A port without a certificate, key or `auto_encrypt`
+ * opens none, since no handshake could succeed. It is not an error, because Consul accepts it and its client tests
  * rely on that.
  */
 export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls">): boolean {
-  return http.secureListen.length > 0 && (tls.https.certFile !== "" || tls.https.keyFile !== "");
+  return http.secureListen.length > 0 && (hasCertificateFiles(tls.https) || tls.autoEncrypt);
+}
+
+function hasCertificateFiles({ certFile, keyFile }: InterfaceTls): boolean {
+  return certFile !== "" || keyFile !== "";
 }
 
 /**
  * Loads the HTTPS certificate, key and CAs. Rejects with `config`, naming the setting and using
  * Consul's message where there is one.
+ * Without certificate files, an `auto_encrypt` client uses `identity`, and fails handshakes until
+ * it has one.
  */
 export async function loadHttpsCredentials(
-  { tls: { https: tls, preferOurCiphers } }: RuntimeConfig,
+  { tls: { https: tls, preferOurCiphers, autoEncrypt } }: RuntimeConfig,
   files: Files,
+  identity?: IssuedCertificate,
 ): Promise<Credentials> {
-  if (tls.certFile === "" || tls.keyFile === "")
+  const issued = autoEncrypt ? identity : undefined;
+  const pair =
+    autoEncrypt && !hasCertificateFiles(tls)
+      ? { cert: Buffer.from(issued?.certificate ?? ""), key: Buffer.from(issued?.key ?? "") }
+      : await loadKeyPair(tls, files);
+  if (pair === undefined)
     throw new KvorumError("config", "ports.https needs cert_file and key_file");
-  const [cert, key] = [
-    await readPemFile("cert_file", tls.certFile, files),
-    await readPemFile("key_file", tls.keyFile, files),
-  ];
+  const { cert, key } = pair;
   const authorities = await loadCaCertificates(tls, files);
   if (tls.verifyIncoming && authorities.length === 0)
     throw new KvorumError("config", "VerifyIncoming set, and no CA certificate provided!");

@@ -58,3 +58,18 @@ export const MEMBERS_CACHE_TTL_MS = 50;
 /** Initial and maximum backoff between rounds of failed `auto_config` requests. */
 export const AUTO_CONFIG_RETRY_MS = 1_000;
 export const AUTO_CONFIG_RETRY_MAX_MS = 60_000;
+
+/** How often a server checks whether a scheduled backup is due. */
+export const BACKUP_CHECK_INTERVAL_MS = 5_000;
+/** Delay after a failed backup, so that a full disk is not refilled continuously. */
+export const BACKUP_RETRY_MS = 60_000;
+
+/** How often `auto_reload_config` reads the configuration and its TLS files. */
+export const AUTO_RELOAD_INTERVAL_MS = 1_000;
+/** How often a server records that it is running. Small relative to `server_rejoin_age_max`. */
+export const LAST_SEEN_INTERVAL_MS = 10 * 60_000;
+/** Matches the interval of `agent/metrics`. */
+export const HOST_METRICS_INTERVAL_MS = 10_000;
+/** `limits.request_limits` allows a burst of this many seconds' worth of requests, as Consul does. */
+export const REQUEST_LIMIT_BURST_SECONDS = 10;
+export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;

@@ -43,6 +43,7 @@ export class ReloadableSettings {
       ...now,
       nodeMeta,
       dataKeyFile,
+      requestLimits: fresh.requestLimits,
       log: { ...now.log, level: log.level },
       telemetry: {
         ...now.telemetry,

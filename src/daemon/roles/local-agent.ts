@@ -35,6 +35,7 @@ export async function startLocalAgent(
       directory: config.dataDir,
       backend,
       serviceToken: () => agent.tokens.forRequests,
+      configFileToken: () => agent.tokens.all.configFileRegistration,
       platform,
       logger: platform.log.logger,
       dockerHost,

@@ -182,6 +182,8 @@ export interface RunningAgent extends AsyncDisposable {
   reload(): Promise<void>;
   /** The certificate that the cluster issued to this agent, if any. */
   readonly identity: AgentIdentity | undefined;
+  /** The CAs behind `auto_encrypt` certificates, in PEM format. Empty if the feature is off. */
+  readonly issuingCas: readonly string[];
   /**
    * Switches to a new certificate for connections with other agents. Rejects with `config` if it is
    * unusable.

@@ -110,7 +110,13 @@ function buildTags(
 ): ReadonlyMap<string, string> {
   const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
   const acls = config.access.enabled ? 1 : 0;
-  if (rpcAddress === undefined) return clientTags({ datacenter, id, acls });
+  if (rpcAddress === undefined)
+    return clientTags({
+      datacenter,
+      id,
+      acls,
+      reconnectTimeoutMs: config.advertiseReconnectTimeoutMs,
+    });
   const { port } = parseAddress(rpcAddress);
   const server: ServerTags = {
     datacenter,

@@ -51,7 +51,9 @@ export class RateLimitedBackend implements Backend {
     return this.#tryAcquire() ? this.#backend.saveSnapshot(request) : rejectRateLimited();
   }
 
-  restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
+  restoreSnapshot(
+    request: Streams["Snapshot.Restore"]["request"],
+  ): Promise<Streams["Snapshot.Restore"]["response"]> {
     return this.#tryAcquire() ? this.#backend.restoreSnapshot(request) : rejectRateLimited();
   }
 

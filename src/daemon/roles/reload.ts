@@ -8,12 +8,15 @@ import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import type { ReloadableSettings } from "./live-settings.ts";
 import { getCatalogNodeMeta, getConfiguredDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
+import type { RequestLimiter } from "./request-limits.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /** The components that a reload updates. */
 export interface ReloadTargets {
   readonly live: ReloadableSettings;
   readonly security: AgentSecurity;
+  /** Only servers have one. */
+  readonly requestLimiter?: RequestLimiter | undefined;
   readonly interfaces: AgentComponents | undefined;
 }
 
@@ -38,7 +41,7 @@ export async function reloadAgentConfig(
 
 async function applyConfig(
   { config, readConfig, platform, onReload, encryption }: NodeOptions,
-  { live, security, interfaces: components }: ReloadTargets,
+  { live, security, requestLimiter, interfaces: components }: ReloadTargets,
 ): Promise<void> {
   if (readConfig === undefined) return;
   using _reloading = onReload?.();
@@ -47,12 +50,13 @@ async function applyConfig(
   // Validate everything first, so that an error aborts the reload before anything changes.
   const watches = parseConfiguredWatches(fresh);
   const credentials = isHttpsEnabled(config)
-    ? await loadHttpsCredentials(fresh, platform.files)
+    ? await loadHttpsCredentials(fresh, platform.files, security.identity)
     : undefined;
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);
   live.change(fresh);
+  requestLimiter?.configure(fresh.requestLimits);
   applySecurity();
   await encrypt?.();
   components?.http?.limitClients(getHttpClientLimits(fresh));

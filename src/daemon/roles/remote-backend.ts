@@ -8,6 +8,7 @@ import {
   type MethodResponse,
   type ReadOptions,
   RPC_METHODS,
+  RPC_TIMEOUT_MS,
   type Streams,
 } from "../../model/index.ts";
 import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
@@ -22,6 +23,8 @@ export interface RemoteBackendOptions {
   readonly datacenter: string;
   /** How long a call keeps retrying to find a responsive server. */
   readonly holdMs: number;
+  /** If positive, replaces the standard timeout of a call (`limits.rpc_client_timeout`). */
+  readonly timeoutMs?: number;
   /** Wait time for blocking queries that do not specify one. */
   readonly defaultWaitMs: number;
   /** Creates the error for when no server is known. */
@@ -75,6 +78,7 @@ export class RemoteBackend implements Backend {
         };
         return rpc.call({ address, datacenter }, method, adjusted.request, {
           waitMs: adjusted.waitMs,
+          ...this.#getTimeoutOverride(method, adjusted.waitMs),
           onCancel: registerCancel,
         });
       },
@@ -91,7 +95,9 @@ export class RemoteBackend implements Backend {
     );
   }
 
-  restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
+  restoreSnapshot(
+    request: Streams["Snapshot.Restore"]["request"],
+  ): Promise<Streams["Snapshot.Restore"]["response"]> {
     const { rpc, datacenter } = this.#options;
     const body = request.body;
     let begun = false;
@@ -147,6 +153,14 @@ export class RemoteBackend implements Backend {
         if (tried % Math.max(1, servers.size) === 0) await this.#pause();
       }
     }
+  }
+
+  /** Applies the configured timeout, except to methods that have a timeout of their own. */
+  #getTimeoutOverride(method: MethodName, waitMs: number): { readonly timeoutMs?: number } {
+    const { timeoutMs = 0 } = this.#options;
+    const applies = timeoutMs > 0 && RPC_METHODS[method].timeoutMs === RPC_TIMEOUT_MS;
+    // The server adds jitter to the wait of a blocking query.
+    return applies ? { timeoutMs: timeoutMs + 1.1 * waitMs } : {};
   }
 
   #pause(): Promise<void> {

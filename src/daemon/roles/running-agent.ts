@@ -1,4 +1,5 @@
 // The startup steps and the agent handle that servers and clients have in common.
+
 import type { Logger } from "../../lib/platform/index.ts";
 import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -6,9 +7,11 @@ import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { AgentSecurity } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
+import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import type { ReloadableSettings } from "./live-settings.ts";
 import type { NodeOptions, RunningAgent } from "./options.ts";
 import { reloadAgentConfig } from "./reload.ts";
+import type { RequestLimiter } from "./request-limits.ts";
 import { ShutdownController } from "./shutdown.ts";
 
 /** Creates the scope that owns an agent's resources, and the controller that closes it. */
@@ -28,6 +31,7 @@ interface AgentHandleDeps {
   readonly id: NodeId;
   readonly live: ReloadableSettings;
   readonly security: AgentSecurity;
+  readonly requestLimiter?: RequestLimiter | undefined;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
   readonly depart: () => Promise<void>;
@@ -45,7 +49,7 @@ export interface AgentHandle
  */
 export function createAgentHandle(
   options: NodeOptions,
-  { id, live, security, stopping, depart }: AgentHandleDeps,
+  { id, live, security, requestLimiter, stopping, depart }: AgentHandleDeps,
 ): AgentHandle {
   let components: AgentComponents | undefined;
   return {
@@ -58,7 +62,17 @@ export function createAgentHandle(
     get identity() {
       return security.identity;
     },
-    identify: (identity) => security.identify(identity),
+    get issuingCas() {
+      return security.issuingCas;
+    },
+    async identify(identity) {
+      await security.identify(identity);
+      const { config, platform } = options;
+      if (!config.tls.autoEncrypt || !isHttpsEnabled(config)) return;
+      const current = { ...config, tls: security.settings };
+      const credentials = await loadHttpsCredentials(current, platform.files, identity);
+      components?.http?.changeCredentials(credentials);
+    },
     get httpAddresses() {
       return components?.http?.addresses ?? [];
     },
@@ -83,7 +97,7 @@ export function createAgentHandle(
       stopping.begin("left");
     },
     reload: coalesceRuns(() =>
-      reloadAgentConfig(options, { live, security, interfaces: components }),
+      reloadAgentConfig(options, { live, security, requestLimiter, interfaces: components }),
     ),
     stopped: stopping.stopped,
     [Symbol.asyncDispose]: () => stopping.stop("asked"),

@@ -36,6 +36,8 @@ import { openGossipPools } from "./pools.ts";
 import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
+import { enforceRejoinAge } from "./rejoin-age.ts";
+import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { createServerPools } from "./server-pools.ts";
 import { buildServerSettings } from "./server-settings.ts";
@@ -81,6 +83,9 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       }),
     );
     stopping.checkpoint();
+    if (config.dataDir !== "" && options.openStorage === undefined)
+      scope.use(await enforceRejoinAge(config, platform));
+    const requestLimiter = new RequestLimiter(config.requestLimits, platform);
     const { id } = storage;
     const security = await AgentSecurity.open(config, platform.files, options.identity);
     const rpc = scope.use(
@@ -131,6 +136,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         hub,
         raft,
         pools,
+        requestLimiter,
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
     );
@@ -149,8 +155,10 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       stopping,
       pools,
       security,
+      requestLimiter,
     });
     own.tokens = node.tokens;
+    if (config.backup.directory !== "") await startBackups(options, { server, raft, scope });
     introductions?.begin(node.backend, pools?.lan);
     node.opened(await startAgentComponents(node, options, scope, server.local));
     stopping.checkpoint();
@@ -204,6 +212,7 @@ interface ServerComponents {
   readonly stopping: ShutdownController;
   readonly pools: GossipPools | undefined;
   readonly security: AgentSecurity;
+  readonly requestLimiter: RequestLimiter;
 }
 
 function buildServer(
@@ -214,6 +223,7 @@ function buildServer(
     hub,
     raft,
     pools,
+    requestLimiter,
     replicationToken,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
     readonly replicationToken: () => string;
@@ -243,6 +253,7 @@ function buildServer(
     joins: pools === undefined ? getJoinRpcAddresses(config) : [],
     spoolDirectory: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
+    admit: (method) => requestLimiter.admit(method),
     orchestrator,
     logins: createAuthMethods(platform.clock, platform.web),
     ...(pools === undefined || remoteDatacenters === undefined
@@ -294,7 +305,7 @@ async function startPools(
 
 async function startRaftNode(
   { config, platform, machineOf }: NodeOptions,
-  { storage, rpc, hub, stopping }: Omit<ServerComponents, "raft" | "server" | "pools" | "security">,
+  { storage, rpc, hub, stopping }: Pick<ServerComponents, "storage" | "rpc" | "hub" | "stopping">,
 ): Promise<RaftNode> {
   const logger = platform.log.logger.named("server").named("raft");
   const recoveryConfig = await readRecoveryConfiguration({
@@ -347,6 +358,22 @@ async function foundExistingServers(
     );
 }
 
+async function startBackups(
+  { config, platform, encryption }: NodeOptions,
+  { server, raft, scope }: Pick<ServerComponents, "server" | "raft"> & { readonly scope: Scope },
+): Promise<void> {
+  const { BackupScheduler } = await import("./backups.ts");
+  const scheduler = new BackupScheduler({
+    settings: config.backup,
+    datacenter: config.datacenter,
+    platform,
+    isLeader: () => raft.status().role === "leader",
+    saveSnapshot: () => server.saveBackup(),
+    getMasterKey: () => encryption?.masterKey,
+  });
+  scope.spawn("scheduled backups", (signal) => scheduler.run(signal));
+}
+
 /** Bootstraps a new cluster if the server is configured to and has no Raft state. */
 async function bootstrap(config: RuntimeConfig, raft: RaftNode, rpc: Rpc): Promise<void> {
   const { lastLogIndex, snapshotIndex, id } = raft.status();
@@ -383,7 +410,7 @@ interface AssembledNode extends RunningNode, AgentHandle {
 
 function createRunningNode(options: NodeOptions, components: ServerComponents): AssembledNode {
   const { config, platform } = options;
-  const { storage, rpc, hub, raft, server, stopping, pools, security } = components;
+  const { storage, rpc, hub, raft, server, stopping, pools, security, requestLimiter } = components;
   const logger = platform.log.logger.named("server");
   const live = new ReloadableSettings(config, platform, rpc);
   const backend = live.withRateLimit(server.backend);
@@ -398,7 +425,14 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
       handOver: () => server.handOver(),
       drainMs: config.leaveDrainTimeMs,
     });
-  const handle = createAgentHandle(options, { id: storage.id, live, security, stopping, depart });
+  const handle = createAgentHandle(options, {
+    id: storage.id,
+    live,
+    security,
+    requestLimiter,
+    stopping,
+    depart,
+  });
   return Object.assign(handle, {
     backend,
     ...own,

@@ -7,8 +7,10 @@ import type {
   AclRoleRow,
   AclTokenRow,
   Grants,
+  ImportedAclRow,
   TemplatedPolicy,
 } from "../acl.ts";
+import type { ObjectRow } from "../changes.ts";
 import { writeList, writeStringList } from "./write.ts";
 
 /** Replaces a secret that the caller may not read. */
@@ -42,7 +44,7 @@ export function writeToken(
       ? `"AccessorID":${quoteJson(token.id)}`
       : `"AccessorID":${quoteJson(token.id)},"SecretID":${quoteJson(token.secretId)}`;
   const isLegacy = isListed && token.legacyType === "client" ? `,"Legacy":true` : "";
-  return `{${ids},${content}${legacy},"Local":${token.local}${method}${expires},"CreateTime":"${time(token.createdAt)}",${writeHashAndIndexes(token, `${content}${token.legacyRules}`, context)}${isLegacy}}`;
+  return `{${ids},${content}${legacy},"Local":${token.local}${method}${expires},"CreateTime":"${getImported(token)?.createTime || time(token.createdAt)}",${writeHashAndIndexes(token, `${content}${token.legacyRules}`, context)}${isLegacy}}`;
 }
 
 /**
@@ -108,12 +110,19 @@ const writeIndexes = ({
   readonly modifyIndex: number;
 }): string => `"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}`;
 
+function getImported({
+  imported,
+  modifyIndex,
+}: ObjectRow & ImportedAclRow): ImportedAclRow["imported"] {
+  return imported?.modifyIndex === modifyIndex ? imported : undefined;
+}
+
 function writeHashAndIndexes(
-  row: { readonly createIndex: number; readonly modifyIndex: number },
+  row: ObjectRow & ImportedAclRow,
   content: string,
   { hash }: AclEncodeContext,
 ): string {
-  return `"Hash":${quoteJson(hash(content))},${writeIndexes(row)}`;
+  return `"Hash":${quoteJson(getImported(row)?.hash ?? hash(content))},${writeIndexes(row)}`;
 }
 
 function writeGrants(

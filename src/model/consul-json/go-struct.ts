@@ -27,7 +27,10 @@ export class UnknownFieldError extends JsonDecodeError {
 export interface FieldLocation {
   readonly struct: string;
   readonly path: string;
+  /** Ignores unknown and unsupported fields at any depth. */
+  readonly loose?: boolean | undefined;
 }
+export type DecodeOptions = Pick<FieldLocation, "loose">;
 
 /** A decoder for one Go type, with its zero value. `null` decodes to the zero value. */
 export interface GoFieldDecoder<T> {
@@ -44,8 +47,12 @@ export type DecodedValue<S> = S extends GoFieldDecoder<infer T> ? T : never;
 const ROOT: FieldLocation = { struct: "", path: "" };
 
 /** Decodes a whole body. Throws `JsonDecodeError`. */
-export function decodeJson<T>(field: GoFieldDecoder<T>, value: JsonValue): T {
-  return field.read(value, ROOT);
+export function decodeJson<T>(
+  field: GoFieldDecoder<T>,
+  value: JsonValue,
+  options?: DecodeOptions,
+): T {
+  return field.read(value, options === undefined ? ROOT : { ...ROOT, ...options });
 }
 
 /** Wraps a decoder so that a missing or `null` value decodes to `undefined`. */
@@ -262,7 +269,7 @@ export function struct<F extends Fields>(
         const field = byFold.get(fold) ?? spelling;
         const kind = field === undefined ? undefined : fields[field];
         if (field === undefined || kind === undefined) {
-          if (options.loose === true) continue;
+          if (options.loose === true || location.loose === true) continue;
           throw new UnknownFieldError(inputName);
         }
         const member = value[inputName] ?? null;
@@ -271,6 +278,7 @@ export function struct<F extends Fields>(
         if (member === null && kind.zero !== undefined) continue;
         const read = kind.read(member, {
           struct: shortName,
+          loose: location.loose,
           path: location.path === "" ? field : `${location.path}.${field}`,
         });
         (byFold.has(fold) ? out : aliased)[field] = read;

@@ -1,6 +1,7 @@
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { PreparedQuery } from "../operator.ts";
 import {
+  type DecodeOptions,
   decodeJson,
   goBool,
   goInt,
@@ -65,8 +66,11 @@ const queryBody = struct("structs.PreparedQuery", {
 /**
  * Decodes a `/v1/query` body. The server validates required fields later. Throws `JsonDecodeError`.
  */
-export function decodeQuery(body: JsonValue): Omit<PreparedQuery, "createIndex" | "modifyIndex"> {
-  const decoded = decodeJson(queryBody, body);
+export function decodeQuery(
+  body: JsonValue,
+  options?: DecodeOptions,
+): Omit<PreparedQuery, "createIndex" | "modifyIndex"> {
+  const decoded = decodeJson(queryBody, body, options);
   const { Service: service, Template: template } = decoded;
   return {
     id: decoded.ID,

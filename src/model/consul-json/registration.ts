@@ -4,6 +4,7 @@ import { getWeightsError } from "../service-rules.ts";
 import { definition, inferCheckType } from "./check.ts";
 import {
   type DecodedValue,
+  type DecodeOptions,
   decodeJson,
   goBool,
   goInt,
@@ -101,12 +102,15 @@ const DEFAULT_WEIGHTS = { passing: 1, warning: 1 } as const;
  * Decodes a `catalog/register` body. Names and addresses may be empty, because the catalog
  * validates required fields later. Throws `JsonDecodeError`.
  */
-export function decodeRegistration(body: JsonValue): {
+export function decodeRegistration(
+  body: JsonValue,
+  options?: DecodeOptions,
+): {
   readonly datacenter: string;
   readonly token: string;
   readonly registration: Registration;
 } {
-  const decoded = decodeJson(registration, body);
+  const decoded = decodeJson(registration, body, options);
   const node: Omit<CatalogNode, "createIndex" | "modifyIndex"> = {
     id: decoded.ID,
     node: decoded.Node,

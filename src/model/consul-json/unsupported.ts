@@ -8,8 +8,8 @@ import { type GoFieldDecoder, JsonDecodeError, UnknownFieldError } from "./go-st
 export function unsupported(reason: string, defaultValue = ""): GoFieldDecoder<undefined> {
   return {
     zero: undefined,
-    read(value, { path }) {
-      if (value === defaultValue || isEmptyValue(value)) return undefined;
+    read(value, { path, loose = false }) {
+      if (loose || value === defaultValue || isEmptyValue(value)) return undefined;
       throw new JsonDecodeError(`${path} is not supported: ${reason}`);
     },
   };

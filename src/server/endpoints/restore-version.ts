@@ -9,6 +9,7 @@ export async function checkRestorable(
 ): Promise<void> {
   await logVersions.negotiation;
   if (logVersions.common >= LOG_VERSION) return;
+  if (archive.header.stateFormat === undefined) throw upgradeRequiredError("a Consul snapshot");
   const { logVersion } = await inspectSnapshot(archive.chunks());
   if (logVersion > logVersions.common) throw upgradeRequiredError("this snapshot");
 }

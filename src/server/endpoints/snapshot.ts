@@ -4,11 +4,17 @@ import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asIndex, asTerm } from "../../lib/util/ids.ts";
 import type { Streams } from "../../model/index.ts";
+import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
 import type { ReadRouter } from "../reads.ts";
-import { checkStateFormat, readArchive, writeArchive } from "../snapshot-archive/index.ts";
+import {
+  type ArchiveHeader,
+  checkStateFormat,
+  readArchive,
+  writeArchive,
+} from "../snapshot-archive/index.ts";
 import { KEEP_MEMBERSHIP_VERSION, type StateSnapshot } from "../state/index.ts";
 import { newUuid } from "../uuid.ts";
 import { checkRestorable } from "./restore-version.ts";
@@ -42,7 +48,12 @@ export class SnapshotEndpoint {
     options,
   }: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
-    if (options.consistency !== "stale") await this.#reads.confirmLeadership(true);
+    return this.saveUnchecked(options.consistency === "stale");
+  }
+
+  /** Like `save`, without an ACL check, for the server's own backups. */
+  async saveUnchecked(isStale: boolean): Promise<Streams["Snapshot.Save"]["response"]> {
+    if (!isStale) await this.#reads.confirmLeadership(true);
     const { raft, state, platform, logger } = this.#context;
     const { configuration, configurationIndex, term } = raft.status();
     const index = state.lastIndex;
@@ -73,7 +84,10 @@ export class SnapshotEndpoint {
    * `keepMembership`). Resolves when a quorum has the new state and the leader loops have
    * restarted.
    */
-  async restore({ body, options }: Streams["Snapshot.Restore"]["request"]): Promise<void> {
+  async restore({
+    body,
+    options,
+  }: Streams["Snapshot.Restore"]["request"]): Promise<Streams["Snapshot.Restore"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
     await this.#reads.confirmLeadership(true);
     const { platform, logger, access } = this.#context;
@@ -86,14 +100,18 @@ export class SnapshotEndpoint {
     });
     checkStateFormat(archive.header);
     await checkRestorable(this.#context, archive);
+    const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
       index: archive.header.index,
       bytes: archive.header.sizeBytes,
     });
-    await this.#replicate(id, archive.chunks(), tokenId);
+    await this.#replicate(id, converter?.convert(archive.chunks()) ?? archive.chunks(), tokenId);
     await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
+    for (const warning of converter?.warnings ?? [])
+      logger.warn(warning, { id: archive.header.id });
+    return converter && { warnings: converter.warnings };
   }
 
   async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
@@ -146,6 +164,13 @@ export class SnapshotEndpoint {
       "Cannot restore this snapshot while a server runs an older version: nodes would lose their certificates or tokens. Upgrade or remove that server first",
     );
   }
+}
+
+/** Returns a converter if Consul wrote the snapshot. */
+async function createConverter(header: ArchiveHeader): Promise<ConsulStateConverter | undefined> {
+  if (header.stateFormat !== undefined) return undefined;
+  const { ConsulStateConverter } = await import("../consul-snapshot/index.ts");
+  return new ConsulStateConverter(header.index);
 }
 
 /** Aborts a restore that a previous leader left incomplete. */

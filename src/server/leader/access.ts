@@ -15,9 +15,13 @@ import { TOKEN_GC_INTERVAL_MS } from "../limits.ts";
  * Creates the built-in policies and tokens, then periodically deletes expired tokens and tokens of
  * removed nodes.
  */
-export async function startAclMaintenance(context: ServerContext, term: Scope): Promise<void> {
+export async function startAclMaintenance(
+  context: ServerContext,
+  term: Scope,
+  isAfterRestore: boolean,
+): Promise<void> {
   if (!context.access.settings.enabled) return;
-  await createBuiltins(context);
+  await createBuiltins(context, isAfterRestore);
   const { clock } = context.platform;
   term.spawn("token cleanup", async () => {
     while (!term.closed) {
@@ -32,11 +36,13 @@ export async function startAclMaintenance(context: ServerContext, term: Scope): 
   });
 }
 
-async function createBuiltins(context: ServerContext): Promise<void> {
+async function createBuiltins(context: ServerContext, isAfterRestore: boolean): Promise<void> {
   const { acl } = context.state;
   const { masterToken } = context.access.settings;
   const changes: AclChange[] = [];
-  for (const [id, put] of BUILT_IN_POLICIES) {
+  // A restore yields exactly the snapshot's policies. The next leader adds newer built-in ones.
+  const keepsPolicies = isAfterRestore && acl.list("aclPolicies").value.length > 0;
+  for (const [id, put] of keepsPolicies ? [] : BUILT_IN_POLICIES) {
     if (acl.get("aclPolicies", id).value === undefined)
       changes.push({ table: "aclPolicies", seen: 0, put });
   }

@@ -54,6 +54,7 @@ export function startLeaderTasks(
     }
   };
   scope.use(hub.onEvents((events) => events.forEach(dispatch)));
+  let restoredInTerm: number | undefined;
   const leaderTasks = scope.use(
     new LeaderTaskRunner(context, [
       { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
@@ -67,7 +68,8 @@ export function startLeaderTasks(
       { name: "autopilot", start: (term) => autopilot.start(term) },
       requireVersion(context, 1, {
         name: "access control",
-        start: (term) => startAclMaintenance(context, term),
+        start: (term) =>
+          startAclMaintenance(context, term, restoredInTerm === context.raft.status().term),
       }),
       { name: "replication of access control", start: (term) => replicator.start(term) },
       ...(orchestrator === undefined
@@ -80,6 +82,11 @@ export function startLeaderTasks(
           ]),
     ]),
   );
-  scope.use(hub.onReplaced(() => leaderTasks.restart()));
+  scope.use(
+    hub.onReplaced(() => {
+      if (leaderTasks.term !== undefined) restoredInTerm = context.raft.status().term;
+      leaderTasks.restart();
+    }),
+  );
   return { context, leaderTasks, timers, autopilot, coordinates, orchestrator, replicator };
 }

@@ -8,6 +8,8 @@ export {
   inspectArchive,
   type ReadArchiveOptions,
   readArchive,
+  readFileChunks,
   type SnapshotArchive,
+  streamArchiveState,
 } from "./read.ts";
 export { type ArchiveContent, writeArchive } from "./write.ts";

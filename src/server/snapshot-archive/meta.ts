@@ -85,13 +85,7 @@ export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
  * Consul.
  */
 export function checkStateFormat(header: ArchiveHeader): void {
-  if (header.stateFormat === undefined) {
-    throw new KvorumError(
-      "internal",
-      "failed to read snapshot file: its state was written by Consul, in a format of its own; bring the keys over with `kv export` and `kv import`",
-    );
-  }
-  if (header.stateFormat > STATE_FORMAT) {
+  if (header.stateFormat !== undefined && header.stateFormat > STATE_FORMAT) {
     throw new KvorumError(
       "internal",
       `failed to read snapshot file: its state format ${header.stateFormat} is newer than ${STATE_FORMAT}`,

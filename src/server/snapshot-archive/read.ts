@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { pipeline, Readable } from "node:stream";
+import { PassThrough, pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
 import type { Files, FileWriter } from "../../lib/platform/index.ts";
@@ -43,7 +43,7 @@ export async function readArchive(
     await spool.close();
     return {
       header,
-      chunks: () => readChunks(files, spoolPath),
+      chunks: () => readFileChunks(files, spoolPath),
       [Symbol.asyncDispose]: () => files.remove(spoolPath),
     };
   } catch (error) {
@@ -59,6 +59,29 @@ export async function readArchive(
  */
 export async function inspectArchive(chunks: AsyncIterable<Uint8Array>): Promise<ArchiveHeader> {
   return new ArchiveReader(undefined).read(await decompress(chunks));
+}
+
+/**
+ * Verifies an archive and passes its state to `consume` on the way, without a temporary file.
+ * Neither argument of `consume` is verified until this resolves. Rejects like `readArchive`.
+ */
+export async function streamArchiveState(
+  chunks: AsyncIterable<Uint8Array>,
+  consume: (state: AsyncIterable<Uint8Array>, header: ArchiveHeader) => Promise<void>,
+): Promise<ArchiveHeader> {
+  const state = new PassThrough().on("error", () => {}); // surfaces through `consume`
+  let consuming: Promise<readonly PromiseSettledResult<void>[]> | undefined;
+  const start = async (): Promise<void> => consume(state, reader.decodeHeader());
+  const reader: ArchiveReader = new ArchiveReader({
+    async write(chunk) {
+      consuming ??= Promise.allSettled([start().finally(() => state.destroy())]);
+      if (!state.destroyed && !state.write(chunk)) await waitForDrain(state, state);
+    },
+  });
+  const header = await reader.read(await decompress(chunks)).finally(() => state.end());
+  const [consumed] = await (consuming ?? Promise.allSettled([start()]));
+  if (consumed?.status === "rejected") throw consumed.reason;
+  return header;
 }
 
 /**
@@ -79,6 +102,7 @@ async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
     await once(gunzip, "readable");
     return gunzip;
   } catch (error) {
+    if (error instanceof KvorumError && error.code === "config") throw error;
     // Go reads the whole gzip header before validating it.
     const reason =
       inputBytes === 0
@@ -91,13 +115,13 @@ async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
 }
 
 class ArchiveReader {
-  readonly #spool: FileWriter | undefined;
+  readonly #spool: Pick<FileWriter, "write"> | undefined;
   readonly #sums = new Map<string, string>();
   #meta: Buffer | undefined;
   #expectedSums = new Map<string, string>();
   #stateBytes = 0;
 
-  constructor(spool: FileWriter | undefined) {
+  constructor(spool: Pick<FileWriter, "write"> | undefined) {
     this.#spool = spool;
   }
 
@@ -153,6 +177,10 @@ class ArchiveReader {
           `failed checking integrity of snapshot: hash check failed for "${name}"`,
         );
     }
+    return this.decodeHeader();
+  }
+
+  decodeHeader(): ArchiveHeader {
     try {
       return decodeArchiveMeta(this.#meta ?? Buffer.alloc(0));
     } catch (error) {
@@ -204,7 +232,7 @@ function decodeSums(text: string): Map<string, string> {
   return sums;
 }
 
-async function* readChunks(files: Files, path: string): AsyncGenerator<Uint8Array> {
+export async function* readFileChunks(files: Files, path: string): AsyncGenerator<Uint8Array> {
   for (let offset = 0; ; ) {
     const chunk = await files.readAt(path, offset, READ_BYTES);
     if (chunk.length === 0) return;

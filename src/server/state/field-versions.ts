@@ -156,6 +156,9 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ),
 
   // ACLs
+  "aclTokens/imported": [3, "keep"],
+  "aclPolicies/imported": [3, "keep"],
+  "aclRoles/imported": [3, "keep"],
   "aclTokens/templatedPolicies": [3, "reject"],
   "aclRoles/templatedPolicies": [3, "reject"],
   "aclBindingRules/bindVariable": [3, "reject"],

@@ -13,6 +13,10 @@ export {
   type SnapshotSummary,
   type StateSnapshot,
 } from "./snapshot.ts";
+export { SnapshotBuilder } from "./snapshot-builder.ts";
+export { formatSnapshotRecord, getSnapshotRecordKey } from "./snapshot-display.ts";
+export { RecordReader } from "./snapshot-format.ts";
+export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export { StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";

@@ -116,17 +116,21 @@ function normalizeOutcome({ code, out, err }: Outcome): Outcome {
 }
 
 function maskVolatile(text: string): string {
-  return text
-    .replace(/P[12](?=[/.\s"-]|$)/g, "P")
-    .replace(/Event ID: [0-9a-f-]{36}/g, "Event ID: N")
-    .replace(/Index +\d+/g, "Index N")
-    .replace(/(?<=\/abs\/)[0-9a-f-]{36}/, "N")
-    .replace(/"(Create|Modify|Lock)Index": \d+/g, '"$1Index": N')
-    .replace(/^Usage: (consul|kvorum) (.*)[\s\S]*/m, "Usage: $2")
-    .replace(/(to index|_index =) \d+/g, "$1 N")
-    .replace(/^ID +\d+-\d+-\d+$/m, "ID N")
-    .replace(/^Size +\d+$/m, "Size N")
-    .replace(/(goroutines|_queue|_time|last_snapshot_term) = \d+/g, "$1 = N");
+  return (
+    text
+      // Only Kvorum lists the records of a Consul snapshot, and those that it skips.
+      .replace(/^Type +Count +Size\n[\s\S]*/m, "")
+      .replace(/P[12](?=[/.\s"-]|$)/g, "P")
+      .replace(/Event ID: [0-9a-f-]{36}/g, "Event ID: N")
+      .replace(/Index +\d+/g, "Index N")
+      .replace(/(?<=\/abs\/)[0-9a-f-]{36}/, "N")
+      .replace(/"(Create|Modify|Lock)Index": \d+/g, '"$1Index": N')
+      .replace(/^Usage: (consul|kvorum) (.*)[\s\S]*/m, "Usage: $2")
+      .replace(/(to index|_index =) \d+/g, "$1 N")
+      .replace(/^ID +\d+-\d+-\d+$/m, "ID N")
+      .replace(/^Size +\d+$/m, "Size N")
+      .replace(/(goroutines|_queue|_time|last_snapshot_term) = \d+/g, "$1 = N")
+  );
 }
 
 function runConsul(

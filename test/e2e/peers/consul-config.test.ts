@@ -15,10 +15,13 @@ const consul = findPeerProgram("usr/bin/consul");
 const MISSING = "consul 1.8.7, to compare configuration keys and flags (scripts/peers)";
 /** Documented keys that Consul rejects because of a bug: two of its fields share one name. */
 const BROKEN_IN_CONSUL = ["advertise_addr_wan_ipv6"];
-/** Sections that Consul added after 1.8.7. */
-const ADDED_LATER = ["tls"];
+/** Keys and sections that Consul added after 1.8.7. */
+const ADDED_LATER = ["tls", ...ALL_SETTINGS.filter(({ later }) => later).map(({ key }) => key)];
+/** Matches the keys of service and check definitions that Consul added after 1.8.7. */
+const LATER_DEFINITION_KEY =
+  /^(service|check)s?\b.*\.(tls_server_name|udp|h2ping\w*|disable_redirects|tcp_use_tls|failures_before_warning|\w*socket_\w+|os_service|namespace|(destination_)?(partition|peer)|locality|ports|mode|transparent_proxy|mutual_tls_mode|access_logs)$/;
 /** Sections that only Kvorum has. Consul reports the section, not its keys. */
-const OWN_SECTIONS = ["journal"];
+const OWN_SECTIONS = ["journal", "backup"];
 
 describe("the configuration keys", () => {
   it("are all accepted by Consul 1.8.7, except Kvorum's extensions", (t) => {
@@ -28,12 +31,17 @@ describe("the configuration keys", () => {
       const path = join(folder, "all.json");
       writeFileSync(path, JSON.stringify(buildConfigTree(ROOT_CONFIG_SCHEMA, 0)));
       const { stderr } = spawnSync(consul, ["validate", path], { encoding: "utf8" });
-      const unknown = [...stderr.matchAll(/invalid config key (\S+)/g)].map((match) => match[1]);
+      // Consul reports an unknown section instead of its keys.
+      const isLater = (key: string): boolean =>
+        LATER_DEFINITION_KEY.test(key) ||
+        ADDED_LATER.some((later) => `${later}.`.startsWith(`${key}.`));
+      const unknown = [...stderr.matchAll(/invalid config key (\S+)/g)]
+        .map(([, key = ""]) => key)
+        .filter((key) => !isLater(key));
       assert.deepEqual(
         unknown.sort(),
         [
           ...BROKEN_IN_CONSUL,
-          ...ADDED_LATER,
           ...OWN_SECTIONS,
           ...ALL_SETTINGS.filter(
             ({ own, key }) => own && !OWN_SECTIONS.includes(key.split(".")[0] ?? ""),

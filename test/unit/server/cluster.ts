@@ -1,5 +1,12 @@
 import { openMemory } from "../../../src/cluster/storage/index.ts";
 import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
+import { ConfigReader } from "../../../src/daemon/config/reader.ts";
+import { readSettings } from "../../../src/daemon/config/table/entry.ts";
+import {
+  HTTP_CONNECTION_SETTINGS,
+  LATER_GENERAL_SETTINGS,
+  REQUEST_LIMIT_SETTINGS,
+} from "../../../src/daemon/config/table/later.ts";
 import {
   type NodeOptions,
   type OpenedStorage,
@@ -28,7 +35,10 @@ export function createServerConfig(
   number: number,
   changes: Partial<RuntimeConfig> = {},
 ): RuntimeConfig {
+  const defaults = new ConfigReader({});
   return {
+    ...readSettings(defaults, LATER_GENERAL_SETTINGS),
+    requestLimits: readSettings(defaults, REQUEST_LIMIT_SETTINGS),
     devMode: false,
     server: true,
     datacenter: "dc1",
@@ -40,6 +50,7 @@ export function createServerConfig(
     dataDir: "",
     bootstrap: false,
     bootstrapExpect: 0,
+    backup: { directory: "", intervalMs: 0, retain: 0 },
     engine: {
       host: "",
       api: "",
@@ -58,7 +69,15 @@ export function createServerConfig(
       tokenTtlMs: 30_000,
       persistTokens: false,
       replicatesTokens: false,
-      tokens: { master: "", agent: "", agentMaster: "", default: "", replication: "" },
+      tokens: {
+        master: "",
+        agent: "",
+        agentMaster: "",
+        default: "",
+        replication: "",
+        dns: "",
+        configFileRegistration: "",
+      },
     },
     bindAddr: "127.0.0.1",
     advertiseAddr: "127.0.0.1",
@@ -101,6 +120,7 @@ export function createServerConfig(
       useCache: false,
       cacheMaxAgeMs: 0,
       recursors: [],
+      recursorStrategy: "sequential",
       recursorTimeoutMs: 2_000,
       translateWanAddrs: false,
     },
@@ -155,6 +175,7 @@ export function createServerConfig(
       txnMaxReqBytes: 524_288,
     },
     http: {
+      connectionLimits: readSettings(defaults, HTTP_CONNECTION_SETTINGS),
       listen: [],
       secureListen: [],
       blockEndpoints: [],

@@ -11,7 +11,12 @@ export const agentTokenRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/agent/token/*name",
     description: "Set one of the agent's own tokens",
-    parameters: [pathParam("name", "default, agent, agent_master or replication")],
+    parameters: [
+      pathParam(
+        "name",
+        "default, agent, agent_recovery, replication, dns or config_file_service_registration",
+      ),
+    ],
     body: jsonBody("Token"),
     responses: {
       200: "The token was updated",

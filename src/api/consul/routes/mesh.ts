@@ -24,6 +24,7 @@ import {
   type RouteResponse,
   textResponse,
 } from "../route-response.ts";
+import { writeCaRoots } from "./ca-roots.ts";
 import { requirePathParam } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 
@@ -42,10 +43,9 @@ const ID = pathParam("id", "An intention's id");
  * for a mesh keep working. Writes are rejected.
  */
 export const meshRoutes: readonly Route[] = [
-  ...["/v1/agent/connect/ca/roots", "/v1/agent/connect/ca/leaf/*name"].map((path) =>
-    createDisabledRoute("GET", path as Route["path"], []),
-  ),
-  createDisabledRoute("GET", "/v1/connect/ca/roots", metaHeaders(FAILED_META)),
+  createCaRootsRoute("/v1/agent/connect/ca/roots", []),
+  createDisabledRoute("GET", "/v1/agent/connect/ca/leaf/*name", []),
+  createCaRootsRoute("/v1/connect/ca/roots", metaHeaders(FAILED_META)),
   createDisabledRoute("GET", "/v1/connect/ca/configuration", []),
   createDisabledRoute("PUT", "/v1/connect/ca/configuration", []),
   createDisabledRoute("GET", "/v1/discovery-chain/*name", metaHeaders(FAILED_META)),
@@ -154,6 +154,21 @@ function createMeshRoute(
       return handle(call, context);
     },
   };
+}
+
+function createCaRootsRoute(path: Route["path"], disabledHeaders: readonly string[]): Route {
+  return createMeshRoute(
+    "GET",
+    path,
+    "List the CAs behind `auto_encrypt` certificates; otherwise reports that Connect is disabled",
+    [],
+    (_call, { agent }) => {
+      const certificates = agent.issuingCas?.() ?? [];
+      return certificates.length === 0
+        ? textResponse(500, CONNECT_DISABLED, disabledHeaders)
+        : jsonResponse(writeCaRoots(certificates), metaHeaders(EMPTY_META));
+    },
+  );
 }
 
 function createDisabledRoute(

@@ -1,9 +1,10 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { writeJson } from "../../../lib/util/json.ts";
 import type { ReadOptions } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { getTargetDatacenter, writeOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import { bytesResponse, emptyResponse, metaHeaders } from "../route-response.ts";
+import { bytesResponse, emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
 
 const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 
@@ -30,19 +31,24 @@ export const snapshotRoutes: readonly Route[] = [
     path: "/v1/snapshot",
     description: "Replace the cluster state with a snapshot",
     parameters: [DC],
-    body: { kind: "stream", description: "A snapshot archive from GET /v1/snapshot" },
+    body: {
+      kind: "stream",
+      description: "A snapshot archive from GET /v1/snapshot, of Kvorum or Consul",
+    },
     responses: {
-      200: "The snapshot was restored",
+      200: "The snapshot was restored. For a Consul snapshot, `Warnings` lists the skipped records",
       500: "The archive is corrupt or is not a snapshot; the state is unchanged",
     },
     async handle(call, context) {
       if (call.query.has("stale"))
         throw new KvorumError("internal", "stale not allowed for restore");
-      await context.backend.restoreSnapshot({
+      const report = await context.backend.restoreSnapshot({
         options: writeOptions(call, context),
         body: call.stream,
       });
-      return emptyResponse(200);
+      return report === undefined
+        ? emptyResponse(200)
+        : jsonResponse(writeJson({ Warnings: report.warnings }));
     },
   },
 ];

@@ -28,11 +28,19 @@ export const aclBootstrapCommand: Command = {
     }),
 };
 
-const AGENT_TOKEN_TYPES = new Set(["default", "agent", "master", "agent_master", "replication"]);
+/** Maps each token type to its name in the API. Older agents know only `agent_master`. */
+const AGENT_TOKEN_TYPES = new Map([
+  ...["default", "agent", "replication", "dns", "config_file_service_registration"].map(
+    (name) => [name, name] as const,
+  ),
+  ...["recovery", "agent_recovery", "master", "agent_master"].map(
+    (name) => [name, "agent_master"] as const,
+  ),
+]);
 
 export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
-  help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), master (access to the agent while no server is\navailable) or replication. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
+  help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), recovery (access to the agent while no server is\navailable), replication, dns or config_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
   async run(flags, terminal) {
     const [kind = "", token] = flags.rest;
@@ -43,7 +51,7 @@ export const setAgentTokenCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Failed to set ACL token" },
       async (client) => {
-        await client.ask("PUT", `/v1/agent/token/${kind === "master" ? "agent_master" : kind}`, {
+        await client.ask("PUT", `/v1/agent/token/${AGENT_TOKEN_TYPES.get(kind)}`, {
           body: writeJson({ Token: await readSecretArgument(token, terminal) }),
         });
         terminal.print(`ACL token ${JSON.stringify(kind)} set successfully`);

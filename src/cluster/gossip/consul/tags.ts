@@ -1,3 +1,9 @@
+import {
+  DurationError,
+  durationToMs,
+  formatDurationMs,
+  parseDuration,
+} from "../../../lib/util/duration.ts";
 import { consulVersion } from "../../../model/index.ts";
 
 /**
@@ -38,8 +44,26 @@ const PROTOCOL = { vsn: "2", vsn_min: "2", vsn_max: "3" };
 const RAFT_PROTOCOL = "3";
 
 /** Tags of a client agent in the LAN pool. */
-export function clientTags(agent: AgentTags): ReadonlyMap<string, string> {
-  return new Map(Object.entries({ role: "node", ...buildCommonTags(agent) }));
+export function clientTags(
+  agent: AgentTags & { readonly reconnectTimeoutMs?: number },
+): ReadonlyMap<string, string> {
+  const { reconnectTimeoutMs = 0 } = agent;
+  const timeout = reconnectTimeoutMs > 0 ? { rc_tm: formatDurationMs(reconnectTimeoutMs) } : {};
+  return new Map(Object.entries({ role: "node", ...buildCommonTags(agent), ...timeout }));
+}
+
+/** Returns a client's `advertise_reconnect_timeout`, or `undefined` if it has no valid one. */
+export function getAdvertisedReconnectTimeoutMs(
+  tags: ReadonlyMap<string, string>,
+): number | undefined {
+  const text = tags.get("rc_tm");
+  if (text === undefined || tags.get("role") !== "node") return undefined;
+  try {
+    return durationToMs(parseDuration(text));
+  } catch (error) {
+    if (error instanceof DurationError) return undefined;
+    throw error;
+  }
 }
 
 /** Tags of a server in the LAN pool. */

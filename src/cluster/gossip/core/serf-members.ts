@@ -217,14 +217,15 @@ export class SerfMembers {
   }
 
   #reap(nowMs: number): void {
-    const { reconnectTimeoutMs, tombstoneTimeoutMs } = this.#context.options;
+    const { reconnectTimeoutMs, tombstoneTimeoutMs, getReconnectTimeoutMs } = this.#context.options;
     this.#reapAtMs = nowMs + REAP_INTERVAL_MS;
     for (const [name, { atMs }] of this.#early)
       if (nowMs - atMs > INTENT_TTL_MS) this.#early.delete(name);
     for (const row of this.#rows.values()) {
       const gone = nowMs - row.goneMs;
       const over =
-        (row.status === "failed" && gone > reconnectTimeoutMs) ||
+        (row.status === "failed" &&
+          gone > (getReconnectTimeoutMs?.(row.tags) ?? reconnectTimeoutMs)) ||
         (row.status === "left" && gone > tombstoneTimeoutMs);
       if (over || nowMs >= row.eraseAtMs) this.#erase(row);
     }

@@ -25,6 +25,8 @@ export interface SerfOptions {
   readonly address: Address;
   /** How long until a failed member is reaped. Serf uses 24 h, Consul 72 h. */
   readonly reconnectTimeoutMs: number;
+  /** Returns the reconnect timeout that a member advertises for itself, if any. */
+  readonly getReconnectTimeoutMs?: (tags: ReadonlyMap<string, string>) => number | undefined;
   /** How long until a departed member is reaped, normally 24 h. */
   readonly tombstoneTimeoutMs: number;
   /**

@@ -108,6 +108,11 @@ export class DataEncryption {
     return encryption;
   }
 
+  /** The key that protects the data directory, or `undefined` if it is not encrypted. */
+  get masterKey(): MasterKey | undefined {
+    return this.#unlockKey ?? this.#configured;
+  }
+
   /** Whether `unlock` must be called before the data can be read. */
   get locked(): boolean {
     return this.#plain === undefined;

@@ -6,6 +6,8 @@
  */
 export type SettingKind =
   | { readonly kind: "string" | "bool" | "int" | "uint" | "uint32" | "uint64" | "float" | "opaque" }
+  /** A key that is accepted only while it is empty. */
+  | { readonly kind: "unsupported" }
   | { readonly kind: "list"; readonly of: SettingKind }
   | { readonly kind: "map"; readonly of: SettingKind }
   | { readonly kind: "object"; readonly keys: () => KeySchema };
@@ -55,7 +57,8 @@ export function createKeySchema(
       | "uint64"
       | "float"
       | "strings"
-      | "stringMap"]?: string;
+      | "stringMap"
+      | "unsupported"]?: string;
   },
   others: Readonly<Record<string, SettingKind>> = {},
   aliases: Readonly<Record<string, string>> = {},
@@ -71,6 +74,7 @@ export function createKeySchema(
     float: FLOAT_KIND,
     strings: STRING_LIST_KIND,
     stringMap: STRING_MAP_KIND,
+    unsupported: { kind: "unsupported" },
   };
   for (const [name, text] of Object.entries(plain)) {
     const kind = table[name];

@@ -14,6 +14,7 @@ export const CHECK_SCHEMA: KeySchema = createKeySchema(
   {
     string: `id name notes service_id token status http method body tcp interval docker_container_id shell grpc
       alias_node alias_service timeout ttl deregister_critical_service_after tls_server_name udp h2ping`,
+    unsupported: "os_service namespace partition",
     bool: "grpc_use_tls tls_skip_verify disable_redirects tcp_use_tls h2ping_use_tls",
     int: "output_max_size success_before_passing failures_before_warning failures_before_critical",
     strings: "args",
@@ -43,6 +44,8 @@ const upstream: SettingKind = objectKind(() =>
       string:
         "destination_type destination_namespace destination_name datacenter local_bind_address",
       int: "local_bind_port",
+      unsupported:
+        "destination_partition destination_peer local_bind_socket_path local_bind_socket_mode",
     },
     { config: OPAQUE_MAP_KIND, mesh_gateway: meshGateway },
   ),
@@ -52,6 +55,7 @@ const proxy: SettingKind = objectKind(() =>
     {
       string: "destination_service_name destination_service_id local_service_address",
       int: "local_service_port",
+      unsupported: "mode transparent_proxy local_service_socket_path mutual_tls_mode access_logs",
     },
     { config: OPAQUE_MAP_KIND, upstreams: listKind(upstream), mesh_gateway: meshGateway, expose },
   ),
@@ -61,6 +65,7 @@ const proxy: SettingKind = objectKind(() =>
 export const SERVICE_SCHEMA: KeySchema = createKeySchema(
   {
     string: "kind id name address token socket_path",
+    unsupported: "namespace partition locality ports",
     int: "port",
     bool: "enable_tag_override",
     strings: "tags",

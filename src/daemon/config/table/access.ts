@@ -99,6 +99,14 @@ export const ACL_TOKEN_SETTINGS = {
     shown: "ACLToken",
     secret: true,
   }),
+  dns: stringSetting("acl.tokens.dns", "Token for DNS queries. Defaults to `acl.tokens.default`.", {
+    later: true,
+  }),
+  configFileRegistration: stringSetting(
+    "acl.tokens.config_file_service_registration",
+    "Token that registers the services and checks of configuration files that have none. Defaults to `acl.tokens.default`.",
+    { later: true },
+  ),
   replication: stringSetting(
     "acl.tokens.replication",
     "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.",

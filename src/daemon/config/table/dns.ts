@@ -78,6 +78,11 @@ export const DNS_SETTINGS = {
       shown: "DNSRecursorTimeout",
     },
   ),
+  recursorStrategy: stringSetting(
+    "dns_config.recursor_strategy",
+    "Order in which the recursors are tried: sequential or random.",
+    { default: "sequential", reloads: true, later: true },
+  ),
   translateWanAddrs: boolSetting(
     "translate_wan_addrs",
     "Returns WAN addresses for nodes and services in other datacenters.",

@@ -33,6 +33,8 @@ export interface SettingOptions<W extends SettingValue> {
   readonly flag?: string;
   /** Marks a setting that is specific to Kvorum. */
   readonly own?: true;
+  /** Marks a setting that Consul added after 1.8.7. */
+  readonly later?: true;
   /** A legacy key, used if the current key is not set. */
   readonly formerly?: string;
   /** Whether a change takes effect on reload, without a restart. */

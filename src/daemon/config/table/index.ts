@@ -6,6 +6,7 @@ import {
   AUTO_CONFIG_JWT_SETTINGS,
   AUTO_CONFIG_SETTINGS,
 } from "./auto-config.ts";
+import { BACKUP_SETTINGS } from "./backup.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./cluster.ts";
 import { DNS_SETTINGS, DNS_SOA_SETTINGS, RAW_DNS_SETTINGS } from "./dns.ts";
 import type { SettingEntry } from "./entry.ts";
@@ -17,6 +18,12 @@ import {
   WAN_TIMING_SETTINGS,
 } from "./gossip.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./http.ts";
+import {
+  HTTP_CONNECTION_SETTINGS,
+  LATER_GENERAL_SETTINGS,
+  LATER_IGNORED_SETTINGS,
+  REQUEST_LIMIT_SETTINGS,
+} from "./later.ts";
 import { LOG_SETTINGS, RAW_LOG_SETTINGS, TELEMETRY_SETTINGS } from "./log.ts";
 import {
   AGENT_SETTINGS,
@@ -31,7 +38,11 @@ import { IGNORED_SETTINGS } from "./unused.ts";
 
 const GROUPS: readonly { readonly [name: string]: SettingEntry }[] = [
   GENERAL_SETTINGS,
+  LATER_GENERAL_SETTINGS,
+  REQUEST_LIMIT_SETTINGS,
+  HTTP_CONNECTION_SETTINGS,
   AGENT_SETTINGS,
+  BACKUP_SETTINGS,
   JOIN_SETTINGS,
   RAFT_SETTINGS,
   AUTOPILOT_SETTINGS,
@@ -68,10 +79,11 @@ const NAMED = [
   ACL_DATACENTER_SETTING,
   ...GROUPS.flatMap((group) => Object.values(group)),
   ...IGNORED_SETTINGS,
+  ...LATER_IGNORED_SETTINGS,
 ];
 
 /**
- * All settings: those of Consul 1.8.7, each verified against it, and Kvorum's own. This table
+ * All settings: those of Consul 1.8.7 and later, and Kvorum's own. This table
  * drives parsing, defaults, flags, `validate`, startup warnings, reload, `agent/self` and
  * `docs/configuration.md`.
  */

@@ -10,7 +10,7 @@ import {
   withDenialDetail,
 } from "../../../model/acl/index.ts";
 import type { Backend } from "../../../model/index.ts";
-import type { AccessConfig } from "../../config/index.ts";
+import type { AccessConfig, AgentTokens } from "../../config/index.ts";
 import { AGENT_TOKEN_RESOLVE_TIMEOUT_MS, MAX_CACHED_TOKENS } from "../limits.ts";
 import type { HostAccess } from "../options.ts";
 import type { TokenFile } from "./token-file.ts";
@@ -160,7 +160,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
 
   async setToken(name: string, token: string): Promise<void> {
     const { tokens, tokenFile } = this.#options;
-    const field = TOKEN_NAMES[name];
+    const field = Object.hasOwn(TOKEN_NAMES, name) ? TOKEN_NAMES[name] : undefined;
     if (field === undefined)
       throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
     tokens.set({ [field]: token });
@@ -201,12 +201,15 @@ export class AgentAccess implements AgentAclService, HostAccess {
 }
 
 /** The token names of Consul's `agent/token` API, including those from before 1.4. */
-const TOKEN_NAMES: Readonly<Record<string, "default" | "agent" | "agentMaster" | "replication">> = {
+const TOKEN_NAMES: Readonly<Record<string, keyof AgentTokens>> = {
   default: "default",
   acl_token: "default",
   agent: "agent",
   acl_agent_token: "agent",
   agent_master: "agentMaster",
+  agent_recovery: "agentMaster",
+  dns: "dns",
+  config_file_service_registration: "configFileRegistration",
   acl_agent_master_token: "agentMaster",
   replication: "replication",
   acl_replication_token: "replication",

@@ -11,8 +11,10 @@ import type { AgentTokenStore } from "./tokens.ts";
 export interface AclBackends {
   /** The backend for the agent's own operations. */
   readonly own: Backend;
-  /** The backend for HTTP and DNS requests. */
+  /** The backend for HTTP requests. */
   readonly api: Backend;
+  /** The backend for DNS queries. */
+  readonly dns: Backend;
   /** `undefined` if ACLs are disabled. */
   readonly access: AgentAccess | undefined;
   guardReads(reads: LocalReads): LocalReads;
@@ -33,7 +35,13 @@ export async function createAclBackends({
 }: AclBackendsDeps): Promise<AclBackends> {
   const { access, datacenter, nodeName, server, dataDir } = config;
   if (!access.enabled)
-    return { own: backend, api: backend, access: undefined, guardReads: (reads) => reads };
+    return {
+      own: backend,
+      api: backend,
+      dns: backend,
+      access: undefined,
+      guardReads: (reads) => reads,
+    };
   const stored = new TokenFile({
     files: platform.files,
     directory: dataDir,
@@ -48,6 +56,7 @@ export async function createAclBackends({
   return {
     own: withToken(backend, () => tokens.forAgent),
     api: requested,
+    dns: withToken(backend, () => tokens.forDns),
     access: new AgentAccess({
       config: access,
       tokens,
@@ -59,8 +68,8 @@ export async function createAclBackends({
       isServer: server,
     }),
     guardReads: ({ read, execute, contact }) => ({
-      read: (method, request) => read(method, applyDefaultToken(request, tokens.forRequests)),
-      execute: (request) => execute(applyDefaultToken(request, tokens.forRequests)),
+      read: (method, request) => read(method, applyDefaultToken(request, tokens.forDns)),
+      execute: (request) => execute(applyDefaultToken(request, tokens.forDns)),
       contact,
       isGuarded: true,
     }),

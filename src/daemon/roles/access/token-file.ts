@@ -10,6 +10,8 @@ const FIELDS = {
   agent: "agent",
   agentMaster: "agent_master",
   replication: "replication",
+  dns: "dns",
+  configFileRegistration: "config_file_service_registration",
 } as const;
 
 /**

@@ -14,6 +14,11 @@ export class AgentTokenStore {
     return this.#tokens.default;
   }
 
+  /** The token for DNS queries. */
+  get forDns(): string {
+    return this.#tokens.dns || this.#tokens.default;
+  }
+
   /** The token for the agent's own operations. */
   get forAgent(): string {
     return this.#tokens.agent || this.#tokens.default;

@@ -9,13 +9,13 @@ type Part = "node" | "node-checks";
 
 /** Advances the blocking query index of a node's registration or of its checks. */
 export function bumpNodeIndex(tx: WriteTx, part: Part, node: string): void {
-  tx.tables.indexes.rows.set(indexName(part, node), tx.index);
+  tx.tables.indexes.rows.set(getNodeIndexName(part, node), tx.index);
 }
 
 /** Deletes a removed node's indexes and advances the shared index for missing nodes. */
 export function dropNodeIndexes(tx: WriteTx, node: string): void {
   for (const part of ["node", "node-checks"] as const)
-    tx.tables.indexes.rows.delete(indexName(part, node));
+    tx.tables.indexes.rows.delete(getNodeIndexName(part, node));
   tx.tables.indexes.rows.set(EXTINCTION, tx.index);
 }
 
@@ -32,8 +32,8 @@ export function getNodeIndex(
 ): number {
   const { rows: indexes } = tables.indexes;
   return (
-    indexes.get(indexName(part, node)) ??
-    indexes.get(indexName("node", node)) ??
+    indexes.get(getNodeIndexName(part, node)) ??
+    indexes.get(getNodeIndexName("node", node)) ??
     indexes.get(EXTINCTION) ??
     tables.indexOf(...fallbackTables)
   );
@@ -46,11 +46,11 @@ export function getNodeIndex(
 export function getNodeChecksIndex(tables: Tables, node: string): number {
   const { rows: indexes } = tables.indexes;
   return Math.min(
-    indexes.get(indexName("node-checks", node)) ?? indexes.get(EXTINCTION) ?? 0,
+    indexes.get(getNodeIndexName("node-checks", node)) ?? indexes.get(EXTINCTION) ?? 0,
     tables.indexOf("checks"),
   );
 }
 
-function indexName(part: Part, node: string): string {
+export function getNodeIndexName(part: Part, node: string): string {
   return `${part}.${foldName(node)}`;
 }

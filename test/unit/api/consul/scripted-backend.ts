@@ -314,7 +314,7 @@ export class ScriptedBackend implements Backend {
     return { chunks: toChunks(["one", "two"]), meta: META };
   }
 
-  async restoreSnapshot({ body }: Parameters<Backend["restoreSnapshot"]>[0]): Promise<void> {
+  async restoreSnapshot({ body }: Parameters<Backend["restoreSnapshot"]>[0]): Promise<undefined> {
     for await (const chunk of body) this.restored += chunk.byteLength;
   }
 }

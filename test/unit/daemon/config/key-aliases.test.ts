@@ -47,12 +47,12 @@ describe("key aliases from other Consul versions", () => {
   it("rejects a key without an equivalent and reports its full path", async () => {
     const settings = {
       tls: { defaults: { cert: "/a" } },
-      ui_config: { metrics_provider: "prometheus" },
-      ports: { grpc_tls: 8503 },
+      ui_config: { theme: "dark" },
+      ports: { quic: 8503 },
     };
     await assert.rejects(loadServerConfig(settings), (error: Error) => {
       const keys = [...error.message.matchAll(/invalid config key (\S+)/g)].map(([, key]) => key);
-      assert.deepEqual(keys, ["tls.defaults.cert", "ui_config.metrics_provider", "ports.grpc_tls"]);
+      assert.deepEqual(keys, ["tls.defaults.cert", "ui_config.theme", "ports.quic"]);
       return true;
     });
   });

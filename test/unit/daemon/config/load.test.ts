@@ -184,7 +184,7 @@ describe("loadConfig", () => {
       serf_lan: "{{ GetPrivateIP }}",
       retry_join: [
         '{{ GetAllInterfaces | include "flags" "forwardable" | math "network" "+9" | join "address" " " }}',
-        "provider=x key=y",
+        "consul.example.com",
         '{{ GetInterfaceIP "nope" }}',
       ],
       recursors: ["{{ GetPrivateIP }}"],
@@ -193,7 +193,7 @@ describe("loadConfig", () => {
     assert.deepEqual(config.http.listen, ["127.0.0.1:8500", "10.1.2.3:8500"]);
     assert.equal(config.gossip.wan?.advertise, "10.1.2.3:8302");
     assert.equal(config.gossip.lan?.bind, "10.1.2.3:8301");
-    assert.deepEqual(config.join.retryJoin, ["10.1.2.9", "provider=x key=y"]);
+    assert.deepEqual(config.join.retryJoin, ["10.1.2.9", "consul.example.com"]);
     assert.deepEqual(config.merged["recursors"], ["10.1.2.3"]);
     await assert.rejects(loadServerConfig({ retry_join: ["{{ nope }}"] }), {
       message: /^retry_join: .*function "nope" not defined$/,

@@ -153,13 +153,9 @@ describe("rejects an invalid snapshot archive before its state can be used", () 
     }
   });
 
-  it("a state that Consul wrote", async () => {
+  it("a state in a newer format", async () => {
     const header = await inspectArchive(toChunks(await collect(writeArchive(content(STATE)))));
     checkStateFormat(header);
-    assert.throws(() => checkStateFormat({ ...header, stateFormat: undefined }), {
-      code: "internal",
-      message: /written by Consul/,
-    });
     assert.throws(() => checkStateFormat({ ...header, stateFormat: 9 }), {
       message: /format 9 is newer than 1/,
     });

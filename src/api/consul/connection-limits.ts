@@ -1,0 +1,60 @@
+import type { ServerOptions, ServerResponse } from "node:http";
+import type { Clock } from "../../lib/platform/index.ts";
+import {
+  HEAD_TIMEOUT_MS,
+  MAX_HEAD_BYTES,
+  REQUEST_TIMEOUT_MS,
+  TIMEOUT_CHECK_INTERVAL_MS,
+} from "./limits.ts";
+
+/** The limits of `http_config`. A value of 0 or less selects the default. */
+export interface ConnectionLimits {
+  readonly maxHeaderBytes?: number;
+  readonly readHeaderTimeoutMs?: number;
+  readonly readTimeoutMs?: number;
+  readonly writeTimeoutMs?: number;
+  readonly idleTimeoutMs?: number;
+}
+
+/** The fast path serves only requests that arrive in one read, which has at most this size. */
+const MAX_FAST_PATH_REQUEST_BYTES = 64 * 1024;
+
+const orDefault = (value: number | undefined, fallback: number): number =>
+  value !== undefined && value > 0 ? Math.ceil(value) : fallback;
+
+export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
+  const requestTimeout = orDefault(limits.readTimeoutMs, REQUEST_TIMEOUT_MS);
+  const headersTimeout = Math.min(
+    requestTimeout,
+    orDefault(limits.readHeaderTimeoutMs, HEAD_TIMEOUT_MS),
+  );
+  return {
+    maxHeaderSize: orDefault(limits.maxHeaderBytes, MAX_HEAD_BYTES),
+    requireHostHeader: false, // Validated by middleware, to match Go's error message.
+    headersTimeout,
+    requestTimeout,
+    // By default, never close idle connections: the client may be unable to reconnect.
+    keepAliveTimeout: orDefault(limits.idleTimeoutMs, 0),
+    connectionsCheckingInterval: Math.min(TIMEOUT_CHECK_INTERVAL_MS, headersTimeout),
+    noDelay: true,
+  };
+}
+
+/** Reports whether a limit is set that only node:http enforces, which rules out the fast path. */
+export function requiresNodeHttp({ maxHeaderBytes, ...timeouts }: ConnectionLimits): boolean {
+  return (
+    orDefault(maxHeaderBytes, MAX_HEAD_BYTES) < MAX_FAST_PATH_REQUEST_BYTES ||
+    Object.values(timeouts).some((ms) => ms > 0)
+  );
+}
+
+/** Closes the connection if the response is not complete within the write timeout. */
+export function limitResponseTime(
+  response: ServerResponse,
+  { writeTimeoutMs = 0 }: ConnectionLimits,
+  clock: Clock,
+): void {
+  if (writeTimeoutMs <= 0) return;
+  const timer = clock.after(writeTimeoutMs, () => response.destroy());
+  response.once("close", () => timer[Symbol.dispose]());
+}

@@ -1,0 +1,69 @@
+import { type FileHandle, open, readFile } from "node:fs/promises";
+import { decryptBackup, readMasterKeys } from "../../cluster/storage/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { toFileError } from "../../lib/util/file-error.ts";
+import type { Terminal } from "../command.ts";
+import { failCommand, formatTooManyArguments } from "../command-helpers.ts";
+import type { FlagSpec, Flags } from "../flags.ts";
+
+export const KEY_FILE_FLAG: FlagSpec = {
+  name: "key-file",
+  kind: "string",
+  help: "File with the key of an encrypted backup: the cluster's data_key_file or its unlock key.",
+};
+
+/** Reads a snapshot archive from its beginning, decrypting it if necessary. */
+export type OpenArchive = () => AsyncIterable<Uint8Array>;
+
+/** Returns the single FILE argument, or prints a usage error and returns `undefined`. */
+export function getFileArgument(flags: Flags, terminal: Terminal): string | undefined {
+  if (flags.rest.length === 1) return flags.rest[0];
+  terminal.error(
+    flags.rest.length === 0 ? "Missing FILE argument" : formatTooManyArguments(flags, "1"),
+  );
+  return undefined;
+}
+
+/**
+ * Runs a command on the snapshot in the FILE argument. `isRereadable` is false for a pipe. Prints
+ * errors in reading the file and returns exit code 1 for them.
+ */
+export async function withSnapshotFile(
+  flags: Flags,
+  terminal: Terminal,
+  run: (openArchive: OpenArchive, isRereadable: boolean) => Promise<number>,
+): Promise<number> {
+  const path = getFileArgument(flags, terminal);
+  if (path === undefined) return 1;
+  const keyFile = flags.string("key-file");
+  let opening = keyFile;
+  let file: FileHandle | undefined;
+  try {
+    const masters = keyFile === "" ? [] : await readMasterKeys({ read: readFile }, keyFile);
+    opening = path;
+    const opened = await open(path);
+    file = opened;
+    const isRereadable = (await opened.stat()).isFile();
+    return await run(() => decryptBackup(readChunks(opened, isRereadable), masters), isRereadable);
+  } catch (error) {
+    if (error instanceof KvorumError)
+      return failCommand(terminal, `Error verifying snapshot: ${error.message}`);
+    if (!(error instanceof Error && "code" in error)) throw error;
+    const { message } = toFileError(error, "open", opening);
+    return failCommand(terminal, `Error opening snapshot file: ${message}`);
+  } finally {
+    await file?.close();
+  }
+}
+
+const CHUNK_BYTES = 64 * 1024;
+
+async function* readChunks(file: FileHandle, isSeekable: boolean): AsyncGenerator<Uint8Array> {
+  for (let offset = 0; ; ) {
+    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+    const { bytesRead } = await file.read(buffer, 0, CHUNK_BYTES, isSeekable ? offset : null);
+    if (bytesRead === 0) return;
+    offset += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}

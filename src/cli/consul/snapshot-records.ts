@@ -1,0 +1,74 @@
+import type { JsonValue } from "../../lib/util/json.ts";
+import {
+  ConsulStateConverter,
+  formatConsulRecord,
+  getConsulRecordKey,
+} from "../../server/consul-snapshot/index.ts";
+import {
+  type ArchiveHeader,
+  checkStateFormat,
+  streamArchiveState,
+} from "../../server/snapshot-archive/index.ts";
+import {
+  formatSnapshotRecord,
+  getSnapshotRecordKey,
+  RECORD_HEADER_BYTES,
+  RecordReader,
+} from "../../server/state/index.ts";
+
+/** A record of a snapshot in either format. */
+export interface VisitedRecord {
+  readonly type: string;
+  readonly sizeBytes: number;
+  /** Returns the key of a KV record, or `undefined` for any other record. */
+  getKey(): string | undefined;
+  toJson(): JsonValue;
+}
+
+export interface VisitedSnapshot {
+  readonly header: ArchiveHeader;
+  /** The warnings that a restore of the snapshot would report. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Verifies an archive and calls `visit` for each of its records. A Consul snapshot is also
+ * converted, so that it fails here if it would fail to restore.
+ */
+export async function visitSnapshotRecords(
+  archive: AsyncIterable<Uint8Array>,
+  visit: (record: VisitedRecord) => void,
+): Promise<VisitedSnapshot> {
+  let warnings: readonly string[] = [];
+  const header = await streamArchiveState(archive, async (state, { stateFormat, ...meta }) => {
+    checkStateFormat({ stateFormat, ...meta });
+    if (stateFormat !== undefined) return visitOwnRecords(state, visit);
+    const converter = new ConsulStateConverter(meta.index);
+    const converted = converter.convert(state, (record) =>
+      visit({
+        type: record.type,
+        sizeBytes: record.sizeBytes,
+        getKey: () => getConsulRecordKey(record),
+        toJson: () => formatConsulRecord(record),
+      }),
+    );
+    for await (const _ of converted) warnings = converter.warnings;
+  });
+  return { header, warnings };
+}
+
+async function visitOwnRecords(
+  state: AsyncIterable<Uint8Array>,
+  visit: (record: VisitedRecord) => void,
+): Promise<void> {
+  const reader = new RecordReader();
+  for await (const chunk of state) {
+    for (const record of reader.push(chunk))
+      visit({
+        type: record.name,
+        sizeBytes: RECORD_HEADER_BYTES + record.body.length,
+        getKey: () => getSnapshotRecordKey(record),
+        toJson: () => formatSnapshotRecord(record),
+      });
+  }
+}

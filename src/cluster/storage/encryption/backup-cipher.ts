@@ -1,0 +1,76 @@
+import { createCipheriv, createDecipheriv, type DecipherGCM, randomBytes } from "node:crypto";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import type { MasterKey } from "./master-key.ts";
+import { unwrapKey, wrapKey } from "./stored-keys.ts";
+
+// An encrypted backup is a magic string, a random file key wrapped with the master key, the archive
+// in AES-256-GCM, and the authentication tag. It does not depend on the data directory's keys, so
+// the master key alone opens it on any machine.
+const MAGIC = Buffer.from("KVORUM-BACKUP-1\n");
+const KEY_BYTES = 32;
+const TAG_BYTES = 16;
+/** A file key encrypts only one message, so the nonce can be constant. */
+const NONCE = Buffer.alloc(12);
+const HEADER_BYTES = MAGIC.length + NONCE.length + KEY_BYTES + TAG_BYTES;
+/** Data keys are numbered from 1, so a wrapped file key cannot be mistaken for one. */
+const FILE_KEY_NUMBER = 0;
+
+export async function* encryptBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  master: MasterKey,
+): AsyncGenerator<Uint8Array> {
+  const key = randomBytes(KEY_BYTES);
+  const cipher = createCipheriv("aes-256-gcm", key, NONCE);
+  let header = Buffer.concat([MAGIC, wrapKey(master, FILE_KEY_NUMBER, key)]);
+  // The header goes out with the first chunk, so that a caller who stops early closes `chunks`.
+  for await (const chunk of chunks) {
+    yield Buffer.concat([header, cipher.update(chunk)]);
+    header = Buffer.alloc(0);
+  }
+  yield Buffer.concat([header, cipher.final(), cipher.getAuthTag()]);
+}
+
+/**
+ * Decrypts a backup, or passes it through if it is not encrypted. The output is authentic only once
+ * the stream has ended. Throws `config` if none of the keys fits, or `corrupt`.
+ */
+export async function* decryptBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  masters: readonly MasterKey[],
+): AsyncGenerator<Uint8Array> {
+  let pending = Buffer.alloc(0);
+  let decipher: DecipherGCM | undefined;
+  let isPlain = false;
+  for await (const chunk of chunks) {
+    pending = Buffer.concat([pending, chunk]);
+    if (decipher === undefined && !isPlain) {
+      if (pending.length < HEADER_BYTES) continue;
+      isPlain = !pending.subarray(0, MAGIC.length).equals(MAGIC);
+      if (!isPlain) {
+        decipher = openFileKey(pending.subarray(MAGIC.length, HEADER_BYTES), masters);
+        pending = pending.subarray(HEADER_BYTES);
+      }
+    }
+    const end = isPlain ? pending.length : Math.max(0, pending.length - TAG_BYTES);
+    yield decipher?.update(pending.subarray(0, end)) ?? pending;
+    pending = pending.subarray(end);
+  }
+  try {
+    yield decipher?.setAuthTag(pending).final() ?? pending;
+  } catch (cause) {
+    throw new KvorumError("corrupt", "the encrypted backup is damaged or incomplete", { cause });
+  }
+}
+
+function openFileKey(wrapped: Buffer, masters: readonly MasterKey[]): DecipherGCM {
+  const key = masters
+    .map((master) => unwrapKey(master, FILE_KEY_NUMBER, wrapped))
+    .find((unwrapped) => unwrapped !== undefined);
+  if (key !== undefined)
+    return createDecipheriv("aes-256-gcm", key, NONCE, { authTagLength: TAG_BYTES });
+  const remedy =
+    masters.length === 0
+      ? "specify -key-file with the data_key_file or unlock key that the cluster had"
+      : "no key in the key file fits it";
+  throw new KvorumError("config", `the backup is encrypted: ${remedy}`);
+}

@@ -1,0 +1,61 @@
+import { createHash } from "node:crypto";
+import { type Platform, pause } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import { loadCaCertificates, loadKeyPair } from "./https.ts";
+import { AUTO_RELOAD_INTERVAL_MS } from "./limits.ts";
+
+export interface AutoReloadOptions {
+  readonly platform: Pick<Platform, "clock" | "files" | "log">;
+  readonly readConfig: () => Promise<RuntimeConfig>;
+  readonly reload: () => Promise<void>;
+}
+
+/**
+ * Reloads the configuration whenever it or its TLS files change (`auto_reload_config`). It compares
+ * contents, so it also notices files that are replaced by a rename or behind a symbolic link.
+ */
+export async function runAutoReload(
+  options: AutoReloadOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, log } = options.platform;
+  let applied = await readFingerprint(options);
+  let previous = applied;
+  for (;;) {
+    await pause(clock, AUTO_RELOAD_INTERVAL_MS, signal);
+    if (signal.aborted) return;
+    const current = await readFingerprint(options);
+    // Wait until the files are stable, since a certificate and its key are written separately.
+    const isDue = current === previous && current !== applied;
+    previous = current;
+    if (!isDue) continue;
+    applied = current;
+    try {
+      await options.reload();
+    } catch (error) {
+      crashOnBug(error);
+      log.logger.error("Failed to reload the changed configuration", {
+        error: getErrorMessage(error),
+      });
+    }
+  }
+}
+
+/** Returns a hash of the configuration and its TLS files, or the error in reading them. */
+async function readFingerprint({ readConfig, platform }: AutoReloadOptions): Promise<string> {
+  try {
+    const { merged, tls } = await readConfig();
+    const hash = createHash("sha256").update(JSON.stringify(merged));
+    for (const files of [tls, tls.https]) {
+      const pair = await loadKeyPair(files, platform.files);
+      const authorities = await loadCaCertificates(files, platform.files);
+      for (const pem of [pair?.cert ?? "", pair?.key ?? "", ...authorities]) hash.update(pem);
+    }
+    return hash.digest("hex");
+  } catch (error) {
+    crashOnBug(error);
+    return getErrorMessage(error);
+  }
+}

@@ -1,0 +1,165 @@
+import { join } from "node:path";
+import { decryptBackup, encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
+import {
+  type Counter,
+  type Gauge,
+  type Logger,
+  type Platform,
+  parseJsonTime,
+  pause,
+} from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { inspectArchive, readFileChunks } from "../../server/snapshot-archive/index.ts";
+import type { BackupSettings } from "../config/index.ts";
+import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
+
+const PARTIAL_SUFFIX = ".partial";
+
+export interface BackupOptions {
+  readonly settings: BackupSettings;
+  readonly datacenter: string;
+  readonly platform: Pick<Platform, "clock" | "files" | "log" | "metrics">;
+  readonly isLeader: () => boolean;
+  /** Streams a snapshot archive that includes every acknowledged write. */
+  readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
+  /** Returns the key that protects the data directory, if it is encrypted. */
+  readonly getMasterKey: () => MasterKey | undefined;
+}
+
+interface BackupFile {
+  readonly name: string;
+  /** Unix time in milliseconds. */
+  readonly savedAt: number;
+}
+
+/**
+ * Saves verified snapshots to a directory while this server is the leader. The file names are the
+ * only record of earlier backups, so the schedule survives restarts, and also changes of leader if
+ * the servers share the directory.
+ */
+export class BackupScheduler {
+  readonly #options: BackupOptions;
+  readonly #logger: Logger;
+  readonly #age: Gauge;
+  readonly #failures: Counter;
+  readonly #prefix: string;
+  /** Unix time of the newest backup that was seen, or of the start if there is none. */
+  #newestAt: number;
+  #retryAt = 0;
+
+  constructor(options: BackupOptions) {
+    const { log, metrics, clock } = options.platform;
+    this.#options = options;
+    this.#logger = log.logger.named("backup");
+    this.#prefix = `kvorum-${options.datacenter}-`;
+    this.#newestAt = clock.wall();
+    this.#age = metrics.gauge("backup.age_seconds", "Age of the newest backup in the directory");
+    this.#failures = metrics.counter("backup.failures", "Scheduled backups that failed");
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { platform, settings } = this.#options;
+    while (!signal.aborted) {
+      await this.check(signal);
+      await pause(platform.clock, Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS), signal);
+    }
+  }
+
+  /** Saves a backup if one is due, and updates the age metric. Logs and counts failures. */
+  async check(signal: AbortSignal): Promise<void> {
+    const { platform, settings } = this.#options;
+    const { clock } = platform;
+    try {
+      if (clock.now() >= this.#retryAt) await this.#saveIfDue(signal);
+    } catch (error) {
+      crashOnBug(error);
+      if (signal.aborted) return;
+      this.#retryAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
+      this.#failures.add(1);
+      this.#logger.error("Scheduled backup failed", { error: getErrorMessage(error) });
+    }
+    this.#age.set(Math.max(0, Math.floor((clock.wall() - this.#newestAt) / 1000)));
+  }
+
+  async #saveIfDue(signal: AbortSignal): Promise<void> {
+    const { platform, settings, isLeader } = this.#options;
+    const now = platform.clock.wall();
+    // A backup from far in the future, after a clock was wrong, must not suspend the schedule.
+    const backups = (await this.#list()).filter(
+      ({ savedAt }) => savedAt < now + settings.intervalMs,
+    );
+    const newest = backups.at(-1);
+    this.#newestAt = newest?.savedAt ?? this.#newestAt;
+    if (!isLeader() || (newest !== undefined && now - newest.savedAt < settings.intervalMs)) return;
+    await this.#save(now, signal);
+    this.#newestAt = now;
+    // Old backups go only after the new one is verified and durable.
+    const excess = settings.retain === 0 ? 0 : Math.max(0, backups.length + 1 - settings.retain);
+    for (const { name } of backups.slice(0, excess))
+      await platform.files.remove(join(settings.directory, name));
+  }
+
+  async #save(now: number, signal: AbortSignal): Promise<void> {
+    const { platform, settings, getMasterKey } = this.#options;
+    const { files } = platform;
+    await this.#prepareDirectory();
+    const master = getMasterKey();
+    // biome-ignore lint/style/noRestrictedGlobals: converts a time without reading the clock
+    const time = new Date(now).toISOString().replace(/[-:]/g, "");
+    const name = `${this.#prefix}${time}.snap${master === undefined ? "" : ".enc"}`;
+    const path = join(settings.directory, name);
+    const partial = path + PARTIAL_SUFFIX;
+    try {
+      await this.#write(partial, master, signal);
+      const stored = decryptBackup(readFileChunks(files, partial), master ? [master] : []);
+      const { index } = await inspectArchive(stored);
+      await files.rename(partial, path);
+      this.#logger.info("Saved and verified a backup", { path, index });
+    } finally {
+      await files.remove(partial);
+    }
+  }
+
+  async #write(path: string, master: MasterKey | undefined, signal: AbortSignal): Promise<void> {
+    const file = await this.#options.platform.files.create(path);
+    try {
+      const archive = await this.#options.saveSnapshot();
+      for await (const chunk of master === undefined ? archive : encryptBackup(archive, master)) {
+        signal.throwIfAborted();
+        await file.write(chunk);
+      }
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Creates the directory if it is missing, and deletes the files of interrupted backups. */
+  async #prepareDirectory(): Promise<void> {
+    const { files } = this.#options.platform;
+    const { directory } = this.#options.settings;
+    // An existing directory keeps its mode, because other programs may use it.
+    if ((await files.size(directory)) === undefined)
+      await files.makeDirectory(directory, { private: true });
+    for (const name of await files.list(directory)) {
+      const isPartial = name.endsWith(PARTIAL_SUFFIX);
+      if (isPartial && this.#parseName(name.slice(0, -PARTIAL_SUFFIX.length)) !== undefined)
+        await files.remove(join(directory, name));
+    }
+  }
+
+  /** Lists this datacenter's backups, oldest first. */
+  async #list(): Promise<readonly BackupFile[]> {
+    const names = await this.#options.platform.files.list(this.#options.settings.directory);
+    return names.flatMap((name) => this.#parseName(name) ?? []);
+  }
+
+  #parseName(name: string): BackupFile | undefined {
+    const pattern = /^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)\.snap(?:\.enc)?$/;
+    const rest = name.slice(this.#prefix.length);
+    if (!name.startsWith(this.#prefix) || !pattern.test(rest)) return undefined;
+    const savedAt = parseJsonTime(rest.replace(pattern, "$1-$2-$3:$4:$5"));
+    return Number.isNaN(savedAt) ? undefined : { name, savedAt };
+  }
+}

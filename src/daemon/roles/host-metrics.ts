@@ -1,0 +1,45 @@
+import { type Machine, type Platform, RecurringTask } from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { isJsonObject } from "../../lib/util/json.ts";
+import { HOST_METRICS_INTERVAL_MS } from "./limits.ts";
+
+/** Each metric's name, with the section and field of the `agent/host` report that it comes from. */
+const HOST_GAUGES = [
+  ["host.memory.total", "Memory", "total"],
+  ["host.memory.available", "Memory", "available"],
+  ["host.memory.free", "Memory", "free"],
+  ["host.memory.used", "Memory", "used"],
+  ["host.memory.used_percent", "Memory", "usedPercent"],
+  ["host.disk.size", "Disk", "total"],
+  ["host.disk.available", "Disk", "free"],
+  ["host.disk.used", "Disk", "used"],
+  ["host.disk.used_percent", "Disk", "usedPercent"],
+  ["host.uptime", "Host", "uptime"],
+] as const;
+
+/** Reports the host's resources as gauges until disposed (`telemetry.enable_host_metrics`). */
+export function startHostMetrics(
+  machine: Pick<Machine, "report">,
+  { clock, metrics, log }: Pick<Platform, "clock" | "metrics" | "log">,
+): Disposable {
+  const gauges = HOST_GAUGES.map(([name, section, field]) => ({
+    gauge: metrics.gauge(name, `${section}.${field} of /v1/agent/host`),
+    section,
+    field,
+  }));
+  const task = new RecurringTask({
+    clock,
+    async run() {
+      const report = await machine.report();
+      for (const { gauge, section, field } of gauges) {
+        const values = report[section];
+        if (isJsonObject(values) && values[field] !== undefined) gauge.set(Number(values[field]));
+      }
+    },
+    pauseMs: () => HOST_METRICS_INTERVAL_MS,
+    failed: (error) =>
+      log.logger.warn("Failed to collect host metrics", { error: getErrorMessage(error) }),
+  });
+  task.next(0);
+  return task;
+}

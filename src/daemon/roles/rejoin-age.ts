@@ -1,0 +1,39 @@
+import { join } from "node:path";
+import { type Platform, RecurringTask } from "../../lib/platform/index.ts";
+import { formatDurationMs } from "../../lib/util/duration.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import { LAST_SEEN_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * Rejects with `config` if this server has been stopped for longer than `server_rejoin_age_max`.
+ * Otherwise records the current time in the data directory until the result is disposed.
+ */
+export async function enforceRejoinAge(
+  { dataDir, serverRejoinAgeMaxMs }: Pick<RuntimeConfig, "dataDir" | "serverRejoinAgeMaxMs">,
+  { clock, files, log }: Pick<Platform, "clock" | "files" | "log">,
+): Promise<Disposable> {
+  const path = join(dataDir, "raft", "last-seen");
+  const isEnabled = serverRejoinAgeMaxMs > 0;
+  const lastSeen = isEnabled ? await files.read(path) : undefined;
+  if (lastSeen !== undefined && clock.wall() - Number(String(lastSeen)) > serverRejoinAgeMaxMs)
+    throw new KvorumError(
+      "config",
+      `Refusing to rejoin the cluster: this server was stopped for longer than server_rejoin_age_max (${formatDurationMs(serverRejoinAgeMaxMs)}). Empty its data directory, or delete "${path}" to start it anyway`,
+    );
+  const record = (): Promise<void> =>
+    files.replace(path, Buffer.from(String(Math.floor(clock.wall()))));
+  const task = new RecurringTask({
+    clock,
+    run: record,
+    pauseMs: () => LAST_SEEN_INTERVAL_MS,
+    failed: (error) =>
+      log.logger.warn("Failed to record that the server is running", {
+        error: getErrorMessage(error),
+      }),
+  });
+  // Without the setting the time goes stale, and would stop the server once it is set again.
+  await (isEnabled ? record() : files.remove(path));
+  if (isEnabled) task.next(LAST_SEEN_INTERVAL_MS);
+  return task;
+}

@@ -1,0 +1,35 @@
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { buildConfigEntry, getConfigEntryRejection } from "../../model/index.ts";
+import { type RecordConverter, readIndexes } from "./target.ts";
+
+/** Fields whose members the user defines. */
+const USER_DEFINED_FIELDS = new Set(["Config", "Meta", "Arguments"]);
+
+/** Converts a config entry, unless it promises a restriction that Kvorum would not enforce. */
+export const convertConfigEntry: RecordConverter = (record, target) => {
+  const kind = record.text("Kind");
+  const name = record.text("Name") || kind;
+  const { Kind, Name, CreateIndex, ModifyIndex, Hash, ...all } = record.toJson();
+  const fields = omitZeroValues(all);
+  const rejection = getConfigEntryRejection(kind, name, fields);
+  if (rejection !== undefined) return target.skip(`(${rejection})`);
+  target.rows.addObject("configEntries", {
+    ...buildConfigEntry(kind, name, fields),
+    ...readIndexes(record),
+    createdAt: 0,
+    updatedAt: 0,
+  });
+};
+
+/** Removes the unset fields, which Consul's snapshots include and its API omits. */
+function omitZeroValues(fields: JsonObject): JsonObject {
+  const visit = (value: JsonValue): JsonValue => {
+    if (isJsonArray(value)) return value.map(visit);
+    return isJsonObject(value) ? omitZeroValues(value) : value;
+  };
+  return Object.fromEntries(
+    Object.entries(fields).flatMap(([name, value]) =>
+      value ? [[name, USER_DEFINED_FIELDS.has(name) ? value : visit(value)]] : [],
+    ),
+  );
+}

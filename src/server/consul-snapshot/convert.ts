@@ -1,0 +1,130 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { JsonDecodeError } from "../../model/index.ts";
+import { SnapshotBuilder } from "../state/index.ts";
+import * as acl from "./acl.ts";
+import { convertCoordinate, convertRegistration } from "./catalog.ts";
+import { convertConfigEntry } from "./config-entry.ts";
+import { Fields, unwrapConfigEntry } from "./fields.ts";
+import { MAX_WARNINGS } from "./limits.ts";
+import { type ConsulRecord, HEADER_TYPE, readConsulRecords } from "./records.ts";
+import * as store from "./store.ts";
+import type { ConversionTarget, RecordConverter } from "./target.ts";
+
+const CONVERTERS: ReadonlyMap<string, RecordConverter> = new Map([
+  ["Register", convertRegistration],
+  ["CoordinateBatchUpdate", convertCoordinate],
+  ["KVS", store.convertKey],
+  ["Tombstone", store.convertTombstone],
+  ["Session", store.convertSession],
+  ["PreparedQuery", store.convertQuery],
+  ["Autopilot", store.convertAutopilot],
+  ["Index", store.convertIndex],
+  ["ConfigEntry", convertConfigEntry],
+  ["ACL", acl.convertLegacyToken],
+  ["ACLBootstrap", acl.convertLegacyBootstrap],
+  ["ACLToken", acl.convertToken],
+  ["ACLPolicy", acl.convertPolicy],
+  ["ACLRole", acl.convertRole],
+  ["ACLAuthMethod", acl.convertAuthMethod],
+  ["ACLBindingRule", acl.convertBindingRule],
+]);
+
+/** Converts the state of one Consul snapshot to Kvorum's format. */
+export class ConsulStateConverter {
+  readonly #rows: SnapshotBuilder;
+  /** The number of skipped records, by type and reason. */
+  readonly #skipped = new Map<string, number>();
+  readonly #warnings: string[] = [];
+  #warningCount = 0;
+  #recordCount = 0;
+
+  /** `index` is the Raft index of the snapshot, from its `meta.json`. */
+  constructor(index: number) {
+    this.#rows = new SnapshotBuilder(index);
+  }
+
+  /** Describes the records that were skipped or that behave differently, one line each. */
+  get warnings(): readonly string[] {
+    const skipped = [...this.#skipped].map(([kind, count]) => `Skipped ${count} ${kind}`);
+    const omitted = this.#warningCount - this.#warnings.length;
+    return [...skipped, ...this.#warnings, ...(omitted > 0 ? [`${omitted} more warnings`] : [])];
+  }
+
+  /**
+   * Streams the converted state, and passes each input record to `onRecord`. Throws `KvorumError`
+   * with code `corrupt` if the input is invalid.
+   */
+  async *convert(
+    chunks: AsyncIterable<Uint8Array>,
+    onRecord?: (record: ConsulRecord) => void,
+  ): AsyncGenerator<Uint8Array> {
+    try {
+      for await (const records of readConsulRecords(chunks)) {
+        for (const record of records) {
+          this.#add(record);
+          onRecord?.(record);
+        }
+        yield this.#rows.take();
+      }
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.code !== "corrupt") throw error;
+      throw new KvorumError("corrupt", `failed to read Consul's state: ${error.message}`, {
+        cause: error,
+      });
+    }
+    yield this.#rows.finish();
+  }
+
+  #add(record: ConsulRecord): void {
+    this.#recordCount++;
+    try {
+      this.#convertRecord(record);
+    } catch (error) {
+      if (!(error instanceof KvorumError || error instanceof JsonDecodeError)) throw error;
+      const location = `record ${this.#recordCount} (${record.type})`;
+      throw new KvorumError("corrupt", `${location}: ${error.message}`, { cause: error });
+    }
+  }
+
+  #convertRecord({ type, value }: ConsulRecord): void {
+    if (type === HEADER_TYPE) {
+      if (!new Fields(value).has("LastIndex")) throw new KvorumError("corrupt", "no LastIndex");
+      return;
+    }
+    const target = this.#createTarget(type);
+    const convert = CONVERTERS.get(type);
+    if (convert === undefined) return target.skip("that Kvorum does not use");
+    // Coordinates are stored in lists.
+    for (const item of Array.isArray(value) ? value : [value]) {
+      const fields = type === "ConfigEntry" ? unwrapConfigEntry(item) : new Fields(item);
+      if (isInDefaultNamespace(type, fields)) convert(fields, target);
+      else target.skip("of other namespaces or partitions");
+    }
+  }
+
+  #createTarget(type: string): ConversionTarget {
+    return {
+      rows: this.#rows,
+      skip: (reason) => {
+        const kind = `${type} record(s) ${reason}`;
+        this.#skipped.set(kind, (this.#skipped.get(kind) ?? 0) + 1);
+      },
+      warn: (message) => {
+        if (++this.#warningCount <= MAX_WARNINGS) this.#warnings.push(message);
+      },
+    };
+  }
+}
+
+/**
+ * Reports whether a record belongs to the default namespace and partition. Others would overwrite
+ * the default namespace's rows, and their tokens would gain access to them.
+ */
+function isInDefaultNamespace(type: string, record: Fields): boolean {
+  const parts =
+    type === "Register" ? [record, record.struct("Service"), record.struct("Check")] : [record];
+  const isDefault = (name: string): boolean => name === "" || name === "default";
+  return parts.every(
+    (part) => isDefault(part.bytes("Namespace")) && isDefault(part.bytes("Partition")),
+  );
+}

@@ -1,0 +1,3 @@
+export { ConsulStateConverter } from "./convert.ts";
+export { formatConsulRecord, getConsulRecordKey } from "./display.ts";
+export { type ConsulRecord, HEADER_TYPE, readConsulRecords } from "./records.ts";

@@ -1,0 +1,110 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { MAX_RECORD_BYTES } from "./limits.ts";
+import { IncompleteValueError, MsgpackReader, type PackedValue } from "./msgpack.ts";
+
+/** The record types by number, named as `consul snapshot inspect` prints them. */
+const RECORD_NAMES: Readonly<Record<number, string>> = {
+  0: "Register",
+  2: "KVS",
+  3: "Session",
+  4: "ACL",
+  5: "Tombstone",
+  6: "CoordinateBatchUpdate",
+  7: "PreparedQuery",
+  9: "Autopilot",
+  10: "Area",
+  11: "ACLBootstrap",
+  12: "Intention",
+  13: "ConnectCA",
+  14: "ConnectCAProviderState",
+  15: "ConnectCAConfig",
+  16: "Index",
+  17: "ACLToken",
+  19: "ACLPolicy",
+  22: "ConfigEntry",
+  23: "ACLRole",
+  25: "ACLBindingRule",
+  27: "ACLAuthMethod",
+  29: "ChunkingState",
+  30: "FederationState",
+  31: "SystemMetadata",
+  32: "ServiceVirtualIP",
+  33: "FreeVirtualIP",
+  34: "KindServiceName",
+  35: "Peering",
+  38: "PeeringTrustBundle",
+  40: "PeeringSecret",
+  42: "Resource",
+};
+
+/** The type of the first value of the state, which has no type byte. */
+export const HEADER_TYPE = "SnapshotHeader";
+
+export interface ConsulRecord {
+  /** The name of the record type, or `Unknown(N)`. */
+  readonly type: string;
+  readonly value: PackedValue;
+  readonly sizeBytes: number;
+}
+
+/**
+ * Splits Consul's `state.bin` into records, and yields those that each chunk completes. The first
+ * record is the header. Throws `KvorumError` with code `corrupt`.
+ */
+export async function* readConsulRecords(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<readonly ConsulRecord[]> {
+  const splitter = new RecordSplitter();
+  for await (const chunk of chunks) yield splitter.push(chunk);
+  yield splitter.finish();
+}
+
+class RecordSplitter {
+  #pending: Uint8Array[] = [];
+  #pendingBytes = 0;
+  /**
+   * Records have no length, so an incomplete one is parsed again. Waiting until the input has
+   * doubled keeps the total work linear.
+   */
+  #retryAtBytes = 0;
+  #hasHeader = false;
+
+  push(chunk: Uint8Array): readonly ConsulRecord[] {
+    this.#pending.push(chunk);
+    this.#pendingBytes += chunk.length;
+    return this.#pendingBytes < this.#retryAtBytes ? [] : this.#parsePending();
+  }
+
+  finish(): readonly ConsulRecord[] {
+    const records = this.#parsePending();
+    if (this.#pendingBytes > 0 || !this.#hasHeader) throw new IncompleteValueError();
+    return records;
+  }
+
+  #parsePending(): readonly ConsulRecord[] {
+    const bytes = Buffer.concat(this.#pending);
+    const reader = new MsgpackReader(bytes);
+    const records: ConsulRecord[] = [];
+    let end = 0;
+    try {
+      while (end < bytes.length) {
+        const type = this.#hasHeader ? getRecordName(reader.readByte()) : HEADER_TYPE;
+        records.push({ type, value: reader.readValue(), sizeBytes: reader.position - end });
+        end = reader.position;
+        this.#hasHeader = true;
+      }
+    } catch (error) {
+      if (!(error instanceof IncompleteValueError)) throw error;
+    }
+    this.#pending = [bytes.subarray(end)];
+    this.#pendingBytes = bytes.length - end;
+    this.#retryAtBytes = 2 * this.#pendingBytes;
+    if (this.#pendingBytes > MAX_RECORD_BYTES)
+      throw new KvorumError("corrupt", `a record is larger than ${MAX_RECORD_BYTES} bytes`);
+    return records;
+  }
+}
+
+function getRecordName(type: number): string {
+  return RECORD_NAMES[type] ?? `Unknown(${type})`;
+}

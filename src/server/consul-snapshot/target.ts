@@ -1,0 +1,27 @@
+import type { SnapshotBuilder } from "../state/index.ts";
+import type { Fields } from "./fields.ts";
+
+/** The destination of converted records. */
+export interface ConversionTarget {
+  readonly rows: SnapshotBuilder;
+  /** Reports that the current record is not restored. `reason` follows the name of its type. */
+  skip(reason: string): void;
+  /** Reports that a restored record does not work as it did in Consul. */
+  warn(message: string): void;
+}
+
+/** Converts one record. Throws `KvorumError` or `JsonDecodeError` if it is invalid. */
+export type RecordConverter = (record: Fields, target: ConversionTarget) => void;
+
+export interface RaftIndexes {
+  readonly createIndex: number;
+  readonly modifyIndex: number;
+}
+
+/** Returns a record's indexes. They are at least 1, because index 0 means that a row is missing. */
+export function readIndexes(record: Fields): RaftIndexes {
+  return {
+    createIndex: record.index("CreateIndex") || 1,
+    modifyIndex: record.index("ModifyIndex") || 1,
+  };
+}

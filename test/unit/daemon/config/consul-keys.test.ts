@@ -1,0 +1,104 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import {
+  ConfigError,
+  KVORUM_AGENT_FLAGS,
+  parseSource,
+  type SettingValue,
+} from "../../../../src/daemon/config/index.ts";
+import { buildSettingsTree, getSetting } from "../../../../src/daemon/config/settings.ts";
+import { ALL_SETTINGS } from "../../../../src/daemon/config/table/index.ts";
+import { CONSUL_KEYS, LATER_FLAGS, UNSUPPORTED_DEFINITION_KEYS } from "./consul-keys.ts";
+import { load, loadServerConfig } from "./support.ts";
+
+type KeyType = keyof typeof CONSUL_KEYS;
+const VALUES: Readonly<Record<KeyType, readonly [empty: SettingValue, set: SettingValue]>> = {
+  string: ["", "x"],
+  duration: ["0s", "9h"],
+  bool: [false, true],
+  number: [0, 3],
+  strings: [[], ["x"]],
+  map: [{}, { x: "1s" }],
+  objects: [[], [{}]],
+};
+const ALL_KEYS = Object.entries(CONSUL_KEYS).flatMap(([type, keys]) =>
+  keys.map((key) => ({ key, values: VALUES[type as KeyType] })),
+);
+/** Switches that request what Kvorum always does. */
+const ALWAYS_ON = [
+  "use_streaming_backend",
+  "rpc.enable_streaming",
+  "telemetry.retry_failed_connection",
+];
+
+/** Consul refuses this too. */
+const INVALID_IF_SET = "tls.https.verify_server_hostname";
+
+const parse = (key: string, value: SettingValue) =>
+  parseSource("c.json", JSON.stringify(buildSettingsTree([[key, value]])), "json").settings;
+
+describe("the configuration keys of current Consul", () => {
+  it("are all accepted when empty", () => {
+    for (const { key, values } of ALL_KEYS) assert.doesNotThrow(() => parse(key, values[0]), key);
+  });
+
+  it("each reach a setting that has an effect, or are named in a warning or error", async () => {
+    for (const { key, values } of ALL_KEYS.filter(
+      ({ key }) => ![...ALWAYS_ON, INVALID_IF_SET].includes(key),
+    )) {
+      const settings = parse(key, values[1]);
+      const entry = ALL_SETTINGS.find((each) => getSetting(settings, each.key) !== undefined);
+      assert.ok(entry, `${key} is dropped`);
+      if (entry.effect === undefined) continue;
+      const report = await loadServerConfig(settings).then(
+        ({ warnings }) => warnings.join("\n"),
+        (error: unknown) => (error instanceof ConfigError ? `refused ${entry.key}` : String(error)),
+      );
+      assert.ok(report.includes(entry.key), `${key} is ignored silently: ${report}`);
+    }
+  });
+
+  it("accepts unsupported keys of definitions only when they are empty", () => {
+    for (const key of UNSUPPORTED_DEFINITION_KEYS) {
+      assert.doesNotThrow(() => parse(key, ""), key);
+      assert.throws(() => parse(key, "x"), { message: new RegExp(`'${key}' is not supported`) });
+    }
+  });
+
+  it("refuses a restriction that would not be enforced", async () => {
+    const restrictions = [
+      ["default_intention_policy", "deny"],
+      ["partition", "team"],
+      ["limits.request_limits.mode", "enforce"],
+    ] as const;
+    assert.throws(() => parse(INVALID_IF_SET, true), { message: new RegExp(INVALID_IF_SET) });
+    for (const [key, value] of restrictions)
+      await assert.rejects(loadServerConfig(parse(key, value)), { message: new RegExp(key) });
+  });
+
+  it("has the newer agent flags", () => {
+    for (const flag of LATER_FLAGS) assert.ok(KVORUM_AGENT_FLAGS.some(({ name }) => name === flag));
+  });
+
+  it("warns about cloud auto-join without printing its credentials", async () => {
+    const { join, warnings } = await loadServerConfig({
+      retry_join: ["provider=aws tag_key=a secret_access_key=hunter2", "10.0.0.1"],
+    });
+    assert.deepEqual(join.retryJoin, ["10.0.0.1"]);
+    assert.match(warnings.join(), /retry_join: cloud auto-join \(provider=aws\).*DNS name/);
+    assert.doesNotMatch(warnings.join(), /hunter2/);
+  });
+
+  it("reads a named file in any letter case, and names a skipped file in the error", async () => {
+    const files = { "d/agent.JSON": '{"data_dir": "/d"}' };
+    assert.equal((await load({ flags: { "config-file": ["d/agent.JSON"] }, files })).dataDir, "/d");
+    await assert.rejects(load({ flags: { "config-file": ["d"] }, files }), {
+      message: /data_dir cannot be empty\nskipping file d\/agent.JSON/,
+    });
+  });
+
+  it("refuses a backup directory inside the data directory", async () => {
+    await assert.rejects(loadServerConfig({ backup: { directory: "/d/b" } }), /inside data_dir/);
+    assert.equal((await loadServerConfig({ backup: { directory: "/db" } })).backup.retain, 24);
+  });
+});

@@ -1,0 +1,149 @@
+import assert from "node:assert/strict";
+import { createSecretKey, randomBytes } from "node:crypto";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it, type TestContext } from "node:test";
+import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/roles/backups.ts";
+import { enforceRejoinAge } from "../../../../src/daemon/roles/rejoin-age.ts";
+import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { kvorum } from "../../cli/support.ts";
+
+const HOUR_MS = 3_600_000;
+const ARCHIVE = readFileSync(
+  new URL("../../../fixtures/consul-snapshots/keys-and-sessions.snap", import.meta.url),
+);
+
+function createFixture(t: TestContext) {
+  const scope = new Scope();
+  const root = createTempDirectory("backups");
+  t.after(async () => {
+    await scope[Symbol.asyncDispose]();
+    removeDirectory(root);
+  });
+  const real = createRealPlatform(scope, { log: { level: "error", write: () => {} } });
+  const state = { now: Date.parse("2030-01-01T00:00:00Z"), age: -1, failures: 0 };
+  const time = () => state.now;
+  const clock = { now: time, wall: time, after: real.clock.after.bind(real.clock) } as Clock;
+  const metrics = {
+    gauge: () => ({ set: (value: number) => void Object.assign(state, { age: value }) }),
+    counter: () => ({ add: () => void state.failures++ }),
+    histogram: () => ({ observe: () => {} }),
+  };
+  const platform = { ...real, clock, metrics };
+  const directory = join(root, "backups");
+  const create = (changes: Partial<BackupOptions> = {}) => {
+    const scheduler = new BackupScheduler({
+      settings: { directory, intervalMs: HOUR_MS, retain: 2 },
+      datacenter: "dc1",
+      platform,
+      isLeader: () => true,
+      saveSnapshot: async () => stream(ARCHIVE),
+      getMasterKey: () => undefined,
+      ...changes,
+    });
+    return (afterMs = 0): Promise<void> => {
+      state.now += afterMs;
+      return scheduler.check(scope.signal);
+    };
+  };
+  return { root, directory, state, platform, create, list: () => readdirSync(directory).sort() };
+}
+
+async function* stream(bytes: Buffer, error?: Error): AsyncGenerator<Uint8Array> {
+  yield bytes;
+  if (error !== undefined) throw error;
+}
+
+describe("scheduled backups", () => {
+  it("saves one private file per interval and keeps the newest", async (t) => {
+    const { directory, create, list, state } = createFixture(t);
+    const check = create();
+    await check();
+    writeFileSync(join(directory, "notes.txt"), "");
+    for (const ms of [HOUR_MS / 2, HOUR_MS / 2, HOUR_MS, 90_000]) await check(ms);
+    assert.deepEqual(list(), [
+      "kvorum-dc1-20300101T010000.000Z.snap",
+      "kvorum-dc1-20300101T020000.000Z.snap",
+      "notes.txt",
+    ]);
+    assert.equal(statSync(directory).mode & 0o777, 0o700);
+    assert.equal(statSync(join(directory, list()[0] ?? "")).mode & 0o777, 0o600);
+    assert.equal(state.age, 90);
+  });
+
+  it("continues the schedule after a restart, and saves only on the leader", async (t) => {
+    const { create, list, state } = createFixture(t);
+    await create()();
+    await create()(60_000);
+    await create({ isLeader: () => false })(HOUR_MS);
+    assert.deepEqual([list().length, state.age], [1, 3660]);
+    await create()();
+    assert.equal(list().length, 2);
+  });
+
+  it("keeps the old backups when a new one is incomplete or damaged, and retries", async (t) => {
+    const { create, list, state } = createFixture(t);
+    await create()();
+    await create()(HOUR_MS);
+    const before = list();
+    const attempts = [
+      stream(ARCHIVE, new KvorumError("disk", "no space left on device")),
+      stream(ARCHIVE.subarray(0, 900)),
+      stream(ARCHIVE),
+    ];
+    const check = create({ saveSnapshot: async () => attempts.shift() ?? assert.fail() });
+    for (const ms of [HOUR_MS, 1000, 60_000]) await check(ms);
+    assert.deepEqual([list(), state.failures], [before, 2]);
+    await check(60_000);
+    assert.deepEqual([list()[0], state.age], [before[1], 0]);
+  });
+
+  it("recreates a deleted directory, and cleans up after a crash", async (t) => {
+    const { directory, create, list } = createFixture(t);
+    const check = create();
+    await check();
+    removeDirectory(directory);
+    await check(1000);
+    writeFileSync(join(directory, "kvorum-dc1-20300101T000002.000Z.snap.partial"), "");
+    writeFileSync(join(directory, "kvorum-dc1-20990101T000000.000Z.snap"), "");
+    await check(HOUR_MS);
+    assert.deepEqual(
+      list().map((name) => name.slice(11, 26)),
+      ["20300101T000001", "20300101T010001", "20990101T000000"],
+    );
+  });
+
+  it("encrypts backups so that only the key file opens them", async (t) => {
+    const { root, directory, create, list } = createFixture(t);
+    const key = randomBytes(32);
+    await create({ getMasterKey: () => createSecretKey(key) })();
+    const path = join(directory, list()[0] ?? "");
+    const keyFile = join(root, "key");
+    const inspect = (...flags: string[]) => kvorum(["snapshot", "inspect", ...flags, path]);
+    assert.match((await inspect()).err, /encrypted: specify -key-file/);
+    writeFileSync(keyFile, randomBytes(32).toString("base64"));
+    assert.match((await inspect(`-key-file=${keyFile}`)).err, /no key in the key file fits/);
+    writeFileSync(keyFile, `${randomBytes(32).toString("base64")}\n${key.toString("base64")}\n`);
+    assert.match((await inspect(`-key-file=${keyFile}`)).out, /^KVS +8 /m);
+    writeFileSync(path, readFileSync(path).subarray(0, -1));
+    assert.equal((await inspect(`-key-file=${keyFile}`)).code, 1);
+  });
+});
+
+describe("server_rejoin_age_max", () => {
+  it("refuses a server only if it was stopped for too long", async (t) => {
+    const { root, platform, state } = createFixture(t);
+    mkdirSync(join(root, "raft"));
+    const start = async (afterMs: number, serverRejoinAgeMaxMs = 6 * HOUR_MS): Promise<void> => {
+      state.now += afterMs;
+      (await enforceRejoinAge({ dataDir: root, serverRejoinAgeMaxMs }, platform))[Symbol.dispose]();
+    };
+    for (const ms of [0, 5 * HOUR_MS, 5 * HOUR_MS]) await start(ms);
+    await assert.rejects(start(7 * HOUR_MS), { code: "config", message: /server_rejoin_age_max/ });
+    await start(0, 0);
+    await start(0);
+  });
+});

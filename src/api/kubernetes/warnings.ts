@@ -21,10 +21,12 @@ const INERT_KINDS: Partial<Record<Kind, string>> = {
 const INERT_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   Job: ["backoffLimitPerIndex", "managedBy", "podFailurePolicy", "successPolicy"],
   Node: ["taints"],
+  StatefulSet: ["ordinals"],
   PersistentVolumeClaim: ["dataSource", "dataSourceRef", "selector"],
   Service: ["externalIPs", "loadBalancerIP", "loadBalancerSourceRanges", "trafficDistribution"],
 };
 const INERT_POD_FIELDS = [
+  "activeDeadlineSeconds",
   "hostnameOverride",
   "overhead",
   "priorityClassName",
@@ -42,6 +44,9 @@ const INERT_POD_FIELDS = [
   ),
 ];
 
+const PROXY_ANNOTATION =
+  /(^|\.)(ingress\.kubernetes\.io|cert-manager\.io|haproxy\.org|nginx\.org)\//;
+
 /** Returns a warning for each part of an object that is stored without effect. */
 export function listWarnings(object: AnyObject): readonly string[] {
   const consequence = INERT_KINDS[object.kind];
@@ -52,9 +57,18 @@ export function listWarnings(object: AnyObject): readonly string[] {
     ...(INERT_FIELDS[object.kind] ?? []).map((field) => `spec.${field}`),
     ...(podPath === undefined ? [] : INERT_POD_FIELDS.map((field) => `${podPath}.${field}`)),
   ];
-  return paths
-    .filter((path) => isSet(object, path.split("[].")))
-    .map((path) => `${path}: Kvorum stores this field, but it has no effect`);
+  const inert = paths.filter((path) => isSet(object, path.split("[].")));
+  return [...inert, ...listProxyAnnotations(object)].map(
+    (path) => `${path}: Kvorum stores this field, but it has no effect`,
+  );
+}
+
+/** Returns the paths of the annotations that configure other ingress controllers. */
+function listProxyAnnotations({ kind, metadata }: AnyObject): readonly string[] {
+  const keys = kind === "Ingress" ? Object.keys(metadata.annotations ?? {}) : [];
+  return keys
+    .filter((key) => PROXY_ANNOTATION.test(key))
+    .map((key) => `metadata.annotations[${key}]`);
 }
 
 function isSet(value: unknown, [path = "", ...rest]: readonly string[]): boolean {

@@ -51,8 +51,8 @@ function translatePort(pass: Pass, service: Service, port: ServicePort): Endpoin
   const published = new Set(port.nodePort === undefined ? [] : [port.nodePort]);
   if (service.spec.type === "LoadBalancer") {
     const holder = findPortHolder(pass, service, port);
-    if (holder === undefined) published.add(port.port);
-    else
+    published.add(port.port);
+    if (holder !== undefined)
       recordWarning(
         pass,
         service,

@@ -9,6 +9,7 @@ import type {
   SwarmWriteResult,
   TaskRow,
 } from "../../../../src/model/index.ts";
+import { SWARM_TABLES } from "../../../../src/model/index.ts";
 import { Controllers } from "../../../../src/orchestrator/controllers.ts";
 import {
   applyServiceSpecUpdate,
@@ -324,19 +325,9 @@ export class FakeSwarm implements AsyncDisposable {
       datacenter: "dc1",
       agentId: "leader",
       view: () => this.view,
-      onceChanged: (changed) => {
+      onceChanged: (changed, tables = SWARM_TABLES) => {
         const watch = new WatchSet();
-        this.store.swarm.watch(
-          watch,
-          "clusters",
-          "nodes",
-          "services",
-          "tasks",
-          "networks",
-          "secrets",
-          "configs",
-          "volumes",
-        );
+        this.store.swarm.watch(watch, ...tables);
         return watch.wait(changed);
       },
       write: async (changes, { whole }) => this.write(this.#tamper(changes), whole),

@@ -1,0 +1,219 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
+
+const listImages = (swarm: KubeSwarm) =>
+  swarm.list("Pod").map(({ spec }) => spec.containers[0]?.image);
+const listUids = (swarm: KubeSwarm) => swarm.list("Pod").map(({ metadata }) => metadata.uid);
+const listReasons = (
+  object: { status?: { conditions?: readonly { reason?: string }[] } } | undefined,
+) => object?.status?.conditions?.map(({ reason }) => reason);
+
+describe("Deployments", () => {
+  it("keeps all replicas available during a rollout that spans a leader change", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 3 }));
+    await swarm.run(1500);
+    swarm.apply("Deployment", "web", buildWorkload("web:2", { replicas: 3 }));
+    const check = () =>
+      assert((swarm.get("Deployment", "web")?.status?.availableReplicas ?? 0) >= 3);
+    await swarm.run(400, check);
+    swarm.electLeader();
+    swarm.restartControllers();
+    await swarm.run(4000, check);
+    assert.deepEqual(listImages(swarm), ["web:2", "web:2", "web:2"]);
+    assert.deepEqual(
+      swarm
+        .list("ReplicaSet")
+        .map(({ spec }) => spec.replicas)
+        .sort(),
+      [0, 3],
+    );
+    assert.deepEqual(listReasons(swarm.get("Deployment", "web")), [
+      "MinimumReplicasAvailable",
+      "NewReplicaSetAvailable",
+    ]);
+  });
+
+  it("writes nothing once the state has converged, even after a leader change", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Deployment", "web", buildWorkload("web:1"));
+    swarm.apply("DaemonSet", "agent", buildWorkload("agent:1"));
+    swarm.apply("Service", "web", {
+      spec: { selector: { app: "web" }, clusterIP: "10.96.0.9", ports: [{ port: 80 }] },
+    });
+    await swarm.run(2000);
+    const { index } = swarm.view;
+    swarm.restartControllers();
+    await swarm.run(2000);
+    assert.equal(swarm.view.index, index);
+    assert.equal(swarm.list("EndpointSlice")[0]?.endpoints?.length, 3);
+  });
+
+  it("reports a rollout that exceeds its progress deadline", async () => {
+    const starts = ({ spec }: { spec: { ContainerSpec?: { Image?: string } } }) =>
+      spec.ContainerSpec?.Image !== "web:2";
+    await using swarm = await KubeSwarm.start({ behaviour: { starts } });
+    swarm.apply("Deployment", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    swarm.apply("Deployment", "web", buildWorkload("web:2", { progressDeadlineSeconds: 2 }));
+    await swarm.run(4000);
+    assert.deepEqual(listReasons(swarm.get("Deployment", "web")), [
+      "MinimumReplicasAvailable",
+      "ProgressDeadlineExceeded",
+    ]);
+  });
+
+  it("replaces a deleted pod", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Deployment", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    const [name = ""] = swarm.names("Pod");
+    swarm.delete("Pod", name);
+    await swarm.run(1500);
+    assert.equal(swarm.names("Pod").length, 1);
+    assert.notEqual(swarm.names("Pod")[0], name);
+  });
+
+  it("removes its replica sets, pods and service when it is deleted", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Deployment", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    swarm.delete("Deployment", "web", ["foregroundDeletion"]);
+    await swarm.run(1500);
+    assert.deepEqual(
+      [...swarm.names("Pod"), ...swarm.names("ReplicaSet"), ...swarm.names("Deployment")],
+      [],
+    );
+    assert.equal(swarm.view.services.size, 0);
+  });
+});
+
+describe("StatefulSets", () => {
+  const claim = {
+    metadata: { name: "data" },
+    spec: { resources: { requests: { storage: "1Gi" } } },
+  };
+  const set = buildWorkload("db:1", { replicas: 2, volumeClaimTemplates: [claim] });
+
+  it("recreates a deleted pod with the same name on the node of its volume", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("StatefulSet", "db", set);
+    await swarm.run(2500);
+    const before = swarm.get("Pod", "db-1");
+    swarm.delete("Pod", "db-1");
+    await swarm.run(2000);
+    const after = swarm.get("Pod", "db-1");
+    assert.equal(after?.status?.phase, "Running");
+    assert.notEqual(after.metadata.uid, before?.metadata.uid);
+    assert.equal(after.spec.nodeName, before?.spec.nodeName);
+  });
+
+  it("keeps the data of a claim until the claim is deleted and no pod uses it", async () => {
+    await using swarm = await KubeSwarm.start();
+    const countRemoving = () =>
+      [...swarm.view.volumes.entries()].filter(([, row]) => row.removing).length;
+    swarm.apply("StatefulSet", "db", set);
+    await swarm.run(2500);
+    swarm.delete("PersistentVolumeClaim", "data-db-1");
+    await swarm.run(500);
+    assert.equal(countRemoving(), 0);
+    swarm.delete("StatefulSet", "db");
+    await swarm.run(1500);
+    assert.deepEqual(swarm.names("PersistentVolumeClaim"), ["data-db-0"]);
+    assert.equal(swarm.names("PersistentVolume").length, 1);
+    assert.equal(swarm.view.volumes.size - countRemoving(), 1);
+  });
+
+  it("adopts the pods that an orphaning deletion left running", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("StatefulSet", "db", set);
+    await swarm.run(2500);
+    const uids = listUids(swarm);
+    swarm.delete("StatefulSet", "db", ["orphan"]);
+    await swarm.run(1000);
+    assert.deepEqual(swarm.names("StatefulSet"), []);
+    swarm.apply("StatefulSet", "db", set);
+    await swarm.run(1000);
+    assert.deepEqual(listUids(swarm), uids);
+    assert.equal(swarm.get("StatefulSet", "db")?.status?.readyReplicas, 2);
+  });
+});
+
+describe("Jobs", () => {
+  const template = buildTemplate("job:1", { restartPolicy: "Never" });
+
+  it("fails after backoffLimit and keeps the failed pods", async () => {
+    await using swarm = await KubeSwarm.start({ behaviour: { ends: () => "failed" } });
+    swarm.apply("Job", "work", { spec: { template, backoffLimit: 1 } });
+    await swarm.run(4000);
+    assert.deepEqual(listReasons(swarm.get("Job", "work")), ["BackoffLimitExceeded"]);
+    assert.deepEqual(
+      swarm.list("Pod").map(({ status }) => status?.phase),
+      ["Failed", "Failed"],
+    );
+  });
+
+  it("does not run a completed job again when its pod is deleted", async () => {
+    await using swarm = await KubeSwarm.start({ behaviour: { ends: () => "complete" } });
+    swarm.apply("Job", "work", { spec: { template } });
+    await swarm.run(1500);
+    swarm.delete("Pod", swarm.names("Pod")[0] ?? "");
+    await swarm.run(1500);
+    assert.deepEqual(swarm.names("Pod"), []);
+    assert.equal(swarm.get("Job", "work")?.status?.succeeded, 1);
+  });
+
+  it("starts only the latest missed run of a CronJob", async () => {
+    await using swarm = await KubeSwarm.start({ behaviour: { ends: () => "complete" } });
+    swarm.apply("CronJob", "tick", {
+      spec: { schedule: "* * * * *", jobTemplate: { spec: { template } } },
+    });
+    await swarm.run(200);
+    swarm.restartControllers();
+    swarm.apply("CronJob", "tick", {
+      spec: { ...swarm.get("CronJob", "tick")?.spec, suspend: true },
+    });
+    await swarm.run(200);
+    swarm.clock.advanceTo(swarm.clock.wall() + 600_000);
+    swarm.apply("CronJob", "tick", {
+      spec: { ...swarm.get("CronJob", "tick")?.spec, suspend: false },
+    });
+    await swarm.run(1500);
+    assert.deepEqual(swarm.names("Job"), [`tick-${Math.floor(swarm.clock.wall() / 60_000)}`]);
+  });
+});
+
+describe("standalone pods and nodes", () => {
+  it("keeps a pod's task when its labels change, and stops it on deletion", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Pod", "one", { spec: buildTemplate("web:1").spec });
+    await swarm.run(1000);
+    swarm.apply("Pod", "one", {}, { labels: { tier: "front" } });
+    await swarm.run(1000);
+    assert.equal(swarm.view.tasks.size, 1);
+    assert.equal(swarm.get("Pod", "one")?.status?.phase, "Running");
+    swarm.delete("Pod", "one");
+    await swarm.run(1000);
+    assert.deepEqual([swarm.names("Pod"), swarm.view.tasks.size], [[], 0]);
+  });
+
+  it("synchronizes a node's labels and availability in both directions", async () => {
+    await using swarm = await KubeSwarm.start();
+    const labels = { ...swarm.get("Node", "n1")?.metadata.labels, disk: "ssd" };
+    swarm.apply("Node", "n1", { spec: { unschedulable: true } }, { labels });
+    await swarm.run(300);
+    assert.deepEqual(swarm.view.nodes.get("n1")?.spec, {
+      Labels: { disk: "ssd" },
+      Role: "worker",
+      Availability: "pause",
+    });
+    swarm.setNode("n1", { Availability: "active", Labels: {} });
+    await swarm.run(300);
+    const node = swarm.get("Node", "n1");
+    assert.deepEqual(
+      [node?.spec?.unschedulable, node?.metadata.labels?.["disk"]],
+      [undefined, undefined],
+    );
+  });
+});

@@ -1,0 +1,109 @@
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { getResource, listResources, putResource } from "../../../../src/model/index.ts";
+import {
+  type AnyObject,
+  formatTime,
+  getApiVersion,
+  KINDS,
+  type Kind,
+  type ObjectOf,
+} from "../../../../src/model/kubernetes/index.ts";
+import { getKindType, normalizeObject } from "../../../../src/model/kubernetes/schema/index.ts";
+import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
+import { KubernetesController } from "../../../../src/orchestrator/kubernetes/controller.ts";
+import { FakeSwarm, type FakeSwarmOptions } from "../support/fake-swarm.ts";
+
+/** An in-memory swarm with the Kubernetes controllers. Objects are in the default namespace. */
+export class KubeSwarm extends FakeSwarm {
+  #term: Scope | undefined;
+  #uids = 0;
+
+  static async start(options: FakeSwarmOptions = {}): Promise<KubeSwarm> {
+    const swarm = new KubeSwarm(options);
+    swarm.addCluster();
+    swarm.write(createDefaultNetworks(swarm.context.platform.random));
+    swarm.addNode("n1");
+    swarm.addNode("n2");
+    swarm.restartControllers();
+    await swarm.run(300);
+    return swarm;
+  }
+
+  restartControllers(): void {
+    void this.#term?.[Symbol.asyncDispose]();
+    const fail = (message: string, fields?: unknown): never => {
+      throw new Error(`${message} ${JSON.stringify(fields)}`);
+    };
+    this.#term = new Scope((_name, error) => {
+      throw error;
+    });
+    const context = { ...this.context, logger: { ...this.context.logger, warn: fail } };
+    this.#term.spawn("kubernetes", (signal) => new KubernetesController(context).run(signal));
+  }
+
+  /** Creates an object, or replaces these top-level fields of it. */
+  apply(kind: Kind, name: string, fields: object, metadata: object = {}): void {
+    const before = this.get(kind, name);
+    const apiVersion = getApiVersion(kind);
+    const header = {
+      name,
+      ...(KINDS[kind].namespaced && { namespace: "default" }),
+      uid: `uid-${++this.#uids}`,
+      creationTimestamp: formatTime(this.clock.wall()),
+      ...before?.metadata,
+      generation: (before?.metadata.generation ?? 0) + 1,
+      ...metadata,
+    };
+    const input = { ...before, ...fields, apiVersion, kind, metadata: header };
+    const object: object = normalizeObject(input, getKindType(apiVersion, kind));
+    this.write([{ ...putResource(object as AnyObject, 0), seen: undefined }]);
+  }
+
+  /** Deletes an object as the API server does. */
+  delete(kind: Kind, name: string, finalizers?: readonly string[]): void {
+    const id = `${kind}/${KINDS[kind].namespaced ? "default" : ""}/${name}`;
+    const waits =
+      kind === "Pod" ||
+      finalizers !== undefined ||
+      this.get(kind, name)?.metadata.finalizers !== undefined;
+    if (!waits) this.write([{ table: "resources", seen: undefined, delete: id }]);
+    else
+      this.apply(
+        kind,
+        name,
+        {},
+        { deletionTimestamp: formatTime(this.clock.wall()), ...(finalizers && { finalizers }) },
+      );
+  }
+
+  get<K extends Kind>(kind: K, name: string): ObjectOf<K> | undefined {
+    return getResource(this.view.resources, kind, KINDS[kind].namespaced ? "default" : "", name)
+      ?.object;
+  }
+
+  list<K extends Kind>(kind: K): readonly ObjectOf<K>[] {
+    return listResources(this.view.resources, kind).map(({ object }) => object);
+  }
+
+  names(kind: Kind): readonly string[] {
+    return this.list(kind).map(({ metadata }) => metadata.name);
+  }
+
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await this.#term?.[Symbol.asyncDispose]();
+    await super[Symbol.asyncDispose]();
+  }
+}
+
+export function buildTemplate(image: string, spec: object = {}) {
+  return {
+    metadata: { labels: { app: "web" } },
+    spec: { containers: [{ name: "main", image }], ...spec },
+  };
+}
+
+export function buildWorkload(image: string, spec: object = {}) {
+  return {
+    spec: { selector: { matchLabels: { app: "web" } }, template: buildTemplate(image), ...spec },
+  };
+}

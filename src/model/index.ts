@@ -92,4 +92,5 @@ export * from "./workload/rows.ts";
 export { applyRequestSchema } from "./workload/schemas/objects.ts";
 export { serviceSpecSchema } from "./workload/schemas/service.ts";
 export type * from "./workload/spec.ts";
+export * from "./workload/task-features.ts";
 export type * from "./workload/traffic.ts";

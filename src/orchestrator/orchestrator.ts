@@ -14,6 +14,7 @@ import { LogExchange } from "./log-exchange.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./traffic-directory.ts";
+import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
 /** Reports the status of published ports on nodes. */
 export interface NodePorts {
@@ -85,6 +86,7 @@ export function createOrchestrator(
       readyTerm = term;
       syncNodeRoles(context, term);
       watchCaRotation(context, term);
+      deleteOrphanedVolumes(context, term);
       controllers.start(term);
       startKubernetesControllers(context, term);
     },
@@ -92,7 +94,10 @@ export function createOrchestrator(
     request: onceReady(createEngineAdapter({ context, ports: traffic, control })),
     // A leader that is still catching up would treat unapplied tasks as deleted and drop their
     // reports.
-    report: onceReady((report) => reports.take(report)),
+    report: onceReady(async (report) => {
+      await deleteRemovedVolumes(context, report);
+      return reports.take(report);
+    }),
     admit: onceReady((admission) => admissions.take(admission)),
   };
 }

@@ -10,6 +10,7 @@ import type {
   MissingCapabilities,
   NodeDescription,
 } from "../../model/index.ts";
+import { TASK_FEATURE_LEVEL } from "../../model/index.ts";
 import { getObjectField } from "./docker/container-state.ts";
 import type { EngineInfo, EngineMonitor } from "./docker/monitor.ts";
 import { DESCRIPTION_INTERVAL_MS, RETRY_MAX_MS } from "./limits.ts";
@@ -95,6 +96,7 @@ export class NodeDescriber {
     const tlsInfo = tls();
     return {
       ...base,
+      FeatureLevel: TASK_FEATURE_LEVEL,
       Engine: {
         ...base.Engine,
         Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])],

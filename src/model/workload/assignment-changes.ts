@@ -1,4 +1,8 @@
 import type { Assignments } from "./calls.ts";
+import type { DataReference } from "./container.ts";
+import { listContainers } from "./instances.ts";
+import type { SecretRow } from "./rows.ts";
+import { getDataKey, listDataReferences } from "./task-features.ts";
 
 type Row = Pick<Assignments["tasks"][number], "id" | "modifyIndex">;
 
@@ -12,9 +16,9 @@ export function diffAssignments(assignments: Assignments, since: number): Assign
     if (modifyIndex <= since) unchanged.push([id, modifyIndex]);
     return modifyIndex > since;
   };
-  const { node, tasks, secrets, configs, networks } = assignments;
+  const { tasks, secrets, configs, networks } = assignments;
   return {
-    node,
+    ...assignments,
     tasks: tasks.filter(isChanged),
     secrets: secrets.filter(isChanged),
     configs: configs.filter(isChanged),
@@ -41,7 +45,7 @@ export function applyAssignmentChanges(
     return retained.concat(changed);
   };
   const merged = {
-    node: response.node,
+    ...response,
     tasks: joined(known.tasks, response.tasks),
     secrets: joined(known.secrets, response.secrets),
     configs: joined(known.configs, response.configs),
@@ -50,18 +54,28 @@ export function applyAssignmentChanges(
   return found === versions.size ? merged : undefined;
 }
 
-/** Returns the IDs of the secrets, configs and networks that the tasks reference. */
-export function getTaskDependencyIds(
-  tasks: Assignments["tasks"],
-): Readonly<Record<"secrets" | "configs" | "networks", ReadonlySet<string>>> {
+/**
+ * Returns the IDs of the secrets, configs and networks that the tasks reference. `named` holds the
+ * references by name, keyed by `getDataKey`.
+ */
+export function getTaskDependencyIds(tasks: Assignments["tasks"]): Readonly<
+  Record<"secrets" | "configs" | "networks", ReadonlySet<string>>
+> & {
+  readonly named: ReadonlyMap<string, DataReference>;
+} {
   const used = {
     secrets: new Set<string>(),
     configs: new Set<string>(),
     networks: new Set<string>(),
+    named: new Map<string, DataReference>(),
   };
   for (const { spec, networks } of tasks) {
-    for (const { SecretID } of spec.ContainerSpec?.Secrets ?? []) used.secrets.add(SecretID);
-    for (const { ConfigID } of spec.ContainerSpec?.Configs ?? []) used.configs.add(ConfigID);
+    for (const { Secrets, Configs } of listContainers(spec)) {
+      for (const { SecretID } of Secrets ?? []) used.secrets.add(SecretID);
+      for (const { ConfigID } of Configs ?? []) used.configs.add(ConfigID);
+    }
+    for (const reference of listDataReferences(spec))
+      used.named.set(getDataKey(reference), reference);
     for (const { networkId } of networks) used.networks.add(networkId);
   }
   return used;
@@ -91,13 +105,18 @@ export function applyAssignmentDelta(
   if (getHeldDependencyIds(known).length === 0) return { ...response, tasks };
   const used = getTaskDependencyIds(tasks);
   const renewed = new Set(getHeldDependencyIds(response));
-  const retained = <R extends Row>(rows: readonly R[], ids: ReadonlySet<string>): readonly R[] =>
-    rows.filter(({ id }) => ids.has(id) && !renewed.has(id));
+  const isRetainedData =
+    (Kind: DataReference["Kind"]) =>
+    ({ id, spec }: SecretRow): boolean =>
+      !renewed.has(id) &&
+      (used[`${Kind}s`].has(id) || used.named.has(getDataKey({ Kind, Name: spec.Name })));
   return {
     ...response,
     tasks,
-    secrets: retained(known.secrets, used.secrets).concat(response.secrets),
-    configs: retained(known.configs, used.configs).concat(response.configs),
-    networks: retained(known.networks, used.networks).concat(response.networks),
+    secrets: known.secrets.filter(isRetainedData("secret")).concat(response.secrets),
+    configs: known.configs.filter(isRetainedData("config")).concat(response.configs),
+    networks: known.networks
+      .filter(({ id }) => used.networks.has(id) && !renewed.has(id))
+      .concat(response.networks),
   };
 }

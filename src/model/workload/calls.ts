@@ -7,6 +7,7 @@ import type {
   SecretRow,
   TaskRow,
   TaskStatus,
+  VolumeRow,
 } from "./rows.ts";
 
 /** A cluster-level Docker Engine API request, which an agent forwards to the leader. */
@@ -50,6 +51,8 @@ export interface Assignments {
   readonly secrets: readonly SecretRow[];
   readonly configs: readonly ConfigRow[];
   readonly networks: readonly NetworkRow[];
+  /** All volumes that are bound to the node, even in a partial response. Absent if none is. */
+  readonly volumes?: readonly VolumeRow[];
   /**
    * In a changes-only response, the ID and `modifyIndex` of each row that is omitted from the lists
    * above because it is unchanged.
@@ -124,6 +127,8 @@ export interface NodeReport {
   readonly leaving?: boolean | undefined;
   /** The agent is about to stop, and its tasks keep running. Older leaders ignore this. */
   readonly stopping?: boolean | undefined;
+  /** IDs of the volumes marked `removing` whose data the node has deleted. */
+  readonly removedVolumes?: readonly string[] | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 

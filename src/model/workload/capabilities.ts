@@ -9,6 +9,7 @@ export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
   "process-user": "processes of other users",
   overlay: "overlay networks",
   "encrypted-overlay": "encrypted overlay networks",
+  "task-options": "newer task options",
 };
 
 /** Lists the missing capabilities of a node, skipping those that this version does not know. */

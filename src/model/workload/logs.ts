@@ -10,6 +10,10 @@ export interface TaskLogOptions {
   readonly untilMs: number;
   /** Continues to stream new lines. */
   readonly follow: boolean;
+  /** The name of one of the task's containers. Defaults to the main container. */
+  readonly container?: string | undefined;
+  /** Selects the container's run before its last restart in place. */
+  readonly previous?: boolean | undefined;
 }
 
 export interface LogLine {

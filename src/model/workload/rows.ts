@@ -122,7 +122,8 @@ export type Capability =
   | "process-limits"
   | "process-user"
   | "overlay"
-  | "encrypted-overlay";
+  | "encrypted-overlay"
+  | "task-options";
 
 export interface MissingCapability {
   /** The cause and, if known, the fix. Shown to users; keep it stable, as each change is stored. */
@@ -165,6 +166,11 @@ export interface NodeDescription {
    * restarting, then `lost`, which means that the state of its containers is unknown.
    */
   readonly EngineOutage?: "recent" | "lost";
+  /**
+   * Not part of Docker's API. Tells which task options the agent applies. Absent for agents that
+   * know only those of Engine API 1.41, and would ignore the others.
+   */
+  readonly FeatureLevel?: number;
 }
 
 export interface ServiceRow extends Row {
@@ -361,6 +367,10 @@ export interface TaskStatus {
   readonly readyChangedAt?: number;
   /** In the order of `listContainers`. Absent for a task that is a single Swarm container. */
   readonly containers?: readonly ContainerStatus[];
+  /** The task's own IP address. Set only with `containers`, and not if it uses the node's. */
+  readonly address?: string;
+  /** Set if the task ended because it exceeded its memory limit. */
+  readonly outOfMemory?: boolean;
 }
 
 export interface TaskNetwork {

@@ -1,7 +1,10 @@
 import {
   type Capability,
+  type ContainerSpec,
   getDriverCapability,
+  getRequiredFeatureLevel,
   isEncryptedNetwork,
+  listContainers,
   type NetworkRow,
   type NodeRow,
   type TaskRow,
@@ -11,7 +14,11 @@ import {
 export interface CapabilityRequirement {
   readonly capability: Capability;
   readonly value?: string;
+  /** The lowest `FeatureLevel` that provides the capability. */
+  readonly level?: number;
 }
+
+const OLDER_AGENT = "the agent is too old to apply all options of the task; upgrade it";
 
 /** The cluster state that the requirements of a task depend on. */
 export interface ClusterLayout {
@@ -21,14 +28,16 @@ export interface ClusterLayout {
 
 /** Lists the capabilities that a node needs to run a task, starting with the driver. */
 export function listRequirements(
-  task: Pick<TaskRow, "spec" | "networks">,
+  task: Pick<TaskRow, "spec" | "networks" | "ports">,
   cluster: ClusterLayout,
 ): readonly CapabilityRequirement[] {
   const capability = getDriverCapability(task);
+  const level = getRequiredFeatureLevel(task);
   return [
     { capability },
+    ...(level > 0 ? [{ capability: "task-options", level } as const] : []),
     ...(capability === "processes"
-      ? processRequirements(task)
+      ? listContainers(task.spec).flatMap((container) => processRequirements(task, container))
       : networkRequirements(task, cluster)),
   ];
 }
@@ -39,9 +48,9 @@ export function findMissingCapability(
   requirements: readonly CapabilityRequirement[],
 ): { readonly capability: Capability; readonly reason: string } | undefined {
   const all = description?.MissingCapabilities;
-  if (all === undefined) return undefined;
-  for (const { capability, value } of requirements) {
-    const missing = all[capability];
+  for (const { capability, value, level = 0 } of requirements) {
+    if (level > (description?.FeatureLevel ?? 0)) return { capability, reason: OLDER_AGENT };
+    const missing = all?.[capability];
     if (missing === undefined || (value !== undefined && missing.except?.includes(value) === true))
       continue;
     return { capability, reason: missing.reason };
@@ -49,15 +58,22 @@ export function findMissingCapability(
   return undefined;
 }
 
-function processRequirements({ spec }: Pick<TaskRow, "spec">): readonly CapabilityRequirement[] {
-  const { NanoCPUs = 0, MemoryBytes = 0, Pids = 0 } = spec.Resources?.Limits ?? {};
+function processRequirements(
+  { spec }: Pick<TaskRow, "spec">,
+  container: ContainerSpec,
+): readonly CapabilityRequirement[] {
+  const {
+    NanoCPUs = 0,
+    MemoryBytes = 0,
+    Pids = 0,
+  } = container.Limits ?? spec.Resources?.Limits ?? {};
   const limits = Object.entries({ cpu: NanoCPUs, memory: MemoryBytes, pids: Pids }).filter(
     ([, amount]) => amount > 0,
   );
   const requirements = limits.map(
     ([value]): CapabilityRequirement => ({ capability: "process-limits", value }),
   );
-  const user = spec.ContainerSpec?.User ?? "";
+  const user = container.User ?? "";
   return user === ""
     ? requirements
     : [...requirements, { capability: "process-user", value: user }];

@@ -59,6 +59,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/status.code": [2, "keep"],
   "nodes/description.MissingCapabilities": [2, "keep"],
   "nodes/description.EngineOutage": [2, "keep"],
+  "nodes/description.FeatureLevel": [3, "keep"],
 
   // Services
   "services/job.completions": [2, "keep"],
@@ -83,6 +84,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/status.ready": [3, "keep"],
   "tasks/status.readyChangedAt": [3, "keep"],
   "tasks/status.containers": [3, "keep"],
+  "tasks/status.address": [3, "keep"],
+  "tasks/status.outOfMemory": [3, "keep"],
   ...declareRequired(3, TASK_SPECS, [
     "Namespace",
     "Labels",

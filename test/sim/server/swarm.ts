@@ -32,6 +32,7 @@ const READ = {
 } as const;
 const DESCRIPTION: NonNullable<NodeRow["description"]> = {
   Hostname: "",
+  FeatureLevel: 1,
   Platform: { Architecture: "x86_64", OS: "linux" },
   Resources: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
   Engine: { EngineVersion: "20.10.24" },

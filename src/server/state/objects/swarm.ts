@@ -9,6 +9,7 @@ import type {
   TaskRow,
   TaskState,
 } from "../../../model/index.ts";
+import { getDataKey, listDataReferences } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import { RESOURCE_TABLE } from "./resources.ts";
 import type { ObjectTable } from "./table.ts";
@@ -33,17 +34,21 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
   services: { ...byName, toJournalEvent: toDeploymentEvent },
   tasks: {
     shape: validateTask,
-    groups: ({ serviceId, nodeId, networks }) => [
+    groups: ({ serviceId, nodeId, networks, spec }) => [
       ["service", serviceId],
       ...(nodeId === "" ? [] : [["node", nodeId] as const]),
       ...networks.map(({ networkId }) => ["network", networkId] as const),
+      ...listDataReferences(spec).map((reference) => ["data", getDataKey(reference)] as const),
     ],
     topics: taskTopics,
   },
   networks: { ...byName, topics: networkRowTopics },
   secrets: byName,
   configs: byName,
-  volumes: byName,
+  volumes: {
+    ...byName,
+    groups: ({ binding }) => (binding?.nodeId ? [["node", binding.nodeId]] : []),
+  },
   endpoints: byName,
   routes: byName,
   resources: RESOURCE_TABLE,

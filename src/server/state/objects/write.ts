@@ -14,6 +14,7 @@ import type {
 } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
+import { listDependentNodeIds } from "./dependent-nodes.ts";
 import { decodeObjectRow } from "./record.ts";
 import { getReassignedNodeIds } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
@@ -120,8 +121,19 @@ function recordChange(
   else if (table === "nodes" && after === undefined) history.forget(id);
   else if (table === "resources")
     resourceHistory.add({ index: tx.index, before, after } as ResourceChange);
+  else for (const row of [before, after]) notifyDependentNodes(tx, table, row);
   const what = definition.toJournalEvent?.(before, after);
   if (what !== undefined) tx.emit({ kind: "happened", what });
+}
+
+function notifyDependentNodes(tx: WriteTx, table: ObjectTableName, row: Row | undefined): void {
+  const { objects, indexes } = tx.tables;
+  for (const nodeId of listDependentNodeIds(objects, table, row)) {
+    const topic = TOPIC.assignments(nodeId);
+    if (tx.changedTopic(topic)) indexes.rows.set(topic, tx.index);
+    // A delta describes only task changes, so the node must compare all of its rows.
+    objects.history.forget(nodeId);
+  }
 }
 
 /**

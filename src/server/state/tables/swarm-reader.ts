@@ -144,10 +144,17 @@ export class SwarmReader {
     const index = indexes.rows.get(topic) ?? 0;
     watchTopics(this.#source, watch, topic);
     if (since > 0 && index === since) return indexed(index, { node, ...NOTHING, unchanged: "all" });
+    const bound = listGroupRows(
+      { rows: objects.rows.volumes, groups: objects.groups },
+      "volumes",
+      "node",
+      nodeId,
+    );
+    const volumes = bound.length === 0 ? {} : { volumes: bound };
     const changed = held === undefined ? undefined : objects.history.changedSince(nodeId, since);
     if (changed === undefined) {
       const tasks = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isAssigned);
-      const assignments = { node, tasks, ...rowsUsedBy(objects, tasks) };
+      const assignments = { node, tasks, ...rowsUsedBy(objects, tasks), ...volumes };
       return indexed(index, since > 0 ? diffAssignments(assignments, since) : assignments);
     }
     const delta = {
@@ -165,6 +172,7 @@ export class SwarmReader {
       node,
       tasks: NOTHING.tasks,
       ...rowsUsedBy(objects, delta.tasks, held),
+      ...volumes,
       delta,
     });
   }
@@ -262,18 +270,29 @@ function addressesByNode(
 
 /**
  * Returns the secrets, configs and networks that the tasks use. Omits `held` secrets and configs,
- * whose data is immutable.
+ * since a node does not receive a delta after a change to one of them.
  */
 function rowsUsedBy(
-  { rows }: Tables["objects"],
+  objects: Tables["objects"],
   tasks: readonly TaskRow[],
   held: readonly string[] = [],
 ): Pick<Assignments, "secrets" | "configs" | "networks"> {
-  const { secrets, configs, networks } = getTaskDependencyIds(tasks);
+  const { rows } = objects;
+  const used = getTaskDependencyIds(tasks);
+  const listData = (kind: "secret" | "config"): readonly SecretRow[] => {
+    const table = `${kind}s` as const;
+    const ids = new Set(used[table]);
+    for (const { Kind, Name } of used.named.values()) {
+      const id = Kind === kind ? objects.findId(table, Name.toLowerCase()) : undefined;
+      // A Swarm secret has no entries, and must stay unreadable by name.
+      if (id !== undefined && rows[table].get(id)?.spec.Entries !== undefined) ids.add(id);
+    }
+    return [...ids].flatMap((id) => (held.includes(id) ? [] : (rows[table].get(id) ?? [])));
+  };
   return {
-    secrets: [...secrets].flatMap((id) => (held.includes(id) ? [] : (rows.secrets.get(id) ?? []))),
-    configs: [...configs].flatMap((id) => (held.includes(id) ? [] : (rows.configs.get(id) ?? []))),
-    networks: [...networks].flatMap((id) => rows.networks.get(id) ?? []),
+    secrets: listData("secret"),
+    configs: listData("config"),
+    networks: [...used.networks].flatMap((id) => rows.networks.get(id) ?? []),
   };
 }
 

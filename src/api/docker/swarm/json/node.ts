@@ -38,6 +38,7 @@ export function serializeNode(
 function dockerDescription({
   MissingCapabilities: _missing,
   EngineOutage: _outage,
+  FeatureLevel: _featureLevel,
   ...description
 }: NodeDescription): NodeDescription {
   return description;

@@ -1,0 +1,93 @@
+import { isJsonObject } from "../../lib/util/json.ts";
+import type { DataReference } from "./container.ts";
+import { listContainers } from "./instances.ts";
+import type { TaskRow } from "./rows.ts";
+import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
+
+/** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
+export const TASK_FEATURE_LEVEL = 1;
+
+const LEVEL_1_TASK_FIELDS = [
+  "Instance",
+  "Domain",
+  "VolumeGroup",
+  "PidMode",
+  "IpcMode",
+] as const satisfies readonly (keyof TaskSpec)[];
+
+const LEVEL_1_CONTAINER_FIELDS = [
+  "Limits",
+  "PullPolicy",
+  "Platform",
+  "Expansion",
+  "Ports",
+  "StdinOnce",
+  "RunAsNonRoot",
+  "Privileged",
+  "Devices",
+  "ShmSize",
+  "CpuShares",
+  "CpuSet",
+  "OomScoreAdj",
+] as const satisfies readonly (keyof ContainerSpec)[];
+
+const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
+
+/** Returns the lowest feature level at which an agent applies all options of a task. */
+export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
+  const container = spec.ContainerSpec ?? {};
+  const privileges: unknown = container.Privileges;
+  const usesLevel1 =
+    isSupervised(spec) ||
+    LEVEL_1_TASK_FIELDS.some((field) => spec[field] !== undefined) ||
+    LEVEL_1_CONTAINER_FIELDS.some((field) => Boolean(container[field])) ||
+    (isJsonObject(privileges) && LEVEL_1_PRIVILEGES.some((field) => Boolean(privileges[field]))) ||
+    Boolean(container.Healthcheck?.StartInterval) ||
+    container.Mounts?.some(hasLevel1MountOptions) === true ||
+    spec.Resources?.SwapBytes !== undefined ||
+    spec.Resources?.MemorySwappiness !== undefined ||
+    ports.some(({ HostIp, PublishMode }) => Boolean(HostIp) && PublishMode === "host");
+  return usesLevel1 ? 1 : 0;
+}
+
+function hasLevel1MountOptions({ VolumeOptions, BindOptions }: Mount): boolean {
+  return Boolean(VolumeOptions?.Subpath || BindOptions?.CreateMountpoint);
+}
+
+/**
+ * Reports whether the agent supervises each container of a task and reports
+ * `TaskStatus.containers`. Other tasks are a single container, as in Swarm.
+ */
+export function isSupervised(spec: TaskSpec): boolean {
+  const { Probes, Hooks, EnvSources, PullSecrets } = spec.ContainerSpec ?? {};
+  return (
+    (spec.ContainerRestart ?? Probes ?? Hooks) !== undefined ||
+    [spec.InitContainers, spec.Sidecars, spec.Volumes, EnvSources, PullSecrets].some(
+      (list) => list !== undefined && list.length > 0,
+    )
+  );
+}
+
+/** Returns a container's name within its task. */
+export function getContainerName({ Name }: ContainerSpec): string {
+  return Name || "main";
+}
+
+/** Returns the secrets and configs that a task refers to by name, possibly with duplicates. */
+export function listDataReferences(spec: TaskSpec): readonly DataReference[] {
+  if (!isSupervised(spec)) return [];
+  const containers = listContainers(spec);
+  const sources = [
+    ...containers.flatMap(({ EnvSources = [] }) => EnvSources),
+    ...(spec.Volumes ?? []).flatMap(({ Files = [] }) => Files),
+  ];
+  return [
+    ...sources.flatMap(({ Data }) => Data ?? []),
+    ...containers.flatMap(({ PullSecrets = [] }) => PullSecrets),
+  ];
+}
+
+/** Identifies a secret or config by kind and name. Names are case-insensitive. */
+export function getDataKey({ Kind, Name }: DataReference): string {
+  return `${Kind} ${Name.toLowerCase()}`;
+}

@@ -123,6 +123,7 @@ const nodeReport = record<NodeReport>({
   issuer: optional(text),
   leaving: optional(flag),
   stopping: optional(flag),
+  removedVolumes: optional(list(text)),
   // The receiver validates the task state.
   statuses: list(record({ taskId: text, status: withFields({ state: text as Schema<never> }) })),
 });

@@ -48,8 +48,8 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
 }
 
 function listOrphanedVolumes({ volumes, nodes }: SwarmView): readonly VolumeRow[] {
-  return volumes
-    .valuesUnder("")
+  return [...volumes.entries()]
+    .map(([, volume]) => volume)
     .filter(
       ({ removing, binding }) =>
         removing === true && nodes.get(binding?.nodeId ?? "") === undefined,

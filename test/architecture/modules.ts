@@ -83,7 +83,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "agent/network/host": ["lib/platform"],
   "agent/network/overlay": ["lib/platform", "model", "agent/network/host"],
   "agent/network/proxy": ["lib/platform", "model", "agent/network/host"],
-  "agent/tasks": ["lib/platform", "model", "lib/docker-client"],
+  "agent/tasks": ["lib/platform", "model", "lib/docker-client", "agent/discovery"],
   "agent/watch": ["lib/platform", "agent/watch/core"],
   "agent/watch/core": [],
   "api/callers": ["lib/platform", "model"],

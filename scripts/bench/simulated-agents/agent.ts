@@ -112,6 +112,9 @@ export class SimulatedAgent {
       reporter,
       drivers: [driver],
       getDriver: () => driver,
+      createLifecycle: () => driver,
+      records: { prune: async () => undefined },
+      volumeRemover: { sweep: () => undefined },
     });
   }
 
@@ -122,7 +125,13 @@ export class SimulatedAgent {
   }
 
   #driver(): TaskDriver {
+    const unsupported = (): Promise<never> =>
+      Promise.reject(new Error("a simulated task is a single container"));
     return {
+      sandboxes: { find: unsupported, start: unsupported, stop: unsupported },
+      validate: unsupported,
+      exec: unsupported,
+      removeRun: unsupported,
       prepare: async () => undefined,
       start: async ({ task }) => {
         if (Number.parseInt(task.id.slice(0, 6), 36) % SLOW_TASK_RATIO === 0)

@@ -1,13 +1,15 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { TaskState, TaskStatus } from "../../model/index.ts";
 import { formatExitError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
   TaskAssignment,
-  TaskDriver,
   TaskExit,
+  TaskLifecycle,
+  TaskProgress,
   TaskRegistrar,
   TaskRuntimeInfo,
 } from "./interfaces.ts";
@@ -22,7 +24,7 @@ import {
 export interface ControllerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly driver: TaskDriver;
+  readonly driver: TaskLifecycle;
   readonly registrations: TaskRegistrar;
   /** Whether a previous run of the agent may have advanced the task beyond its recorded status. */
   readonly isInherited: boolean;
@@ -52,6 +54,7 @@ export class TaskController {
   #mayHaveStarted: boolean;
   #lostReason: string | undefined;
   #retryMs = RETRY_MIN_MS;
+  #progress: TaskProgress | undefined;
 
   constructor(work: TaskAssignment, options: ControllerOptions) {
     this.#options = options;
@@ -59,6 +62,7 @@ export class TaskController {
     this.#status = work.task.status;
     this.#mayBeInCatalog = this.#status.state === "running";
     this.#mayHaveStarted = options.isInherited;
+    options.driver.observe?.((progress) => this.#applyProgress(progress));
   }
 
   get work(): TaskAssignment {
@@ -78,6 +82,7 @@ export class TaskController {
   update(work: TaskAssignment): void {
     const before = this.#work.task.desiredState;
     this.#work = work;
+    this.#options.driver.update?.(work);
     if (before === work.task.desiredState) return;
     if (isShutdownDesired(work.task.desiredState)) this.#interrupt();
     this.#changed();
@@ -133,6 +138,23 @@ export class TaskController {
     await this.#options.driver.remove(this.#work.task.id);
   }
 
+  /** Reports a change of the task's containers, and updates its catalog entry. */
+  #applyProgress(progress: TaskProgress): void {
+    const before = this.#progress;
+    this.#progress = progress;
+    const { state, error } = this.#status;
+    if (isTerminalTaskState(state) || deepEqual(before, progress)) return;
+    const { info } = progress;
+    const getEntry = (of: TaskProgress | undefined): unknown => [
+      of?.ready,
+      of?.info?.address,
+      of?.info?.ports,
+    ];
+    if (this.#registered && info && !deepEqual(getEntry(before), getEntry(progress)))
+      this.#register(info);
+    this.#transition(state, { error, ...(info && { info }) });
+  }
+
   #interrupt(): void {
     this.#step?.abort(INTERRUPTED);
     this.#step = undefined;
@@ -166,15 +188,14 @@ export class TaskController {
         const info = await driver.start(work, signal);
         if (info === undefined) return this.#finish(await driver.ended(work, signal));
         this.#register(info);
-        this.#transition("running", { message: "started", facts: info });
+        this.#transition("running", { message: "started", info });
         return;
       }
       case "await-end": {
         // The task was started by a previous run of this agent.
         const info = this.#registered ? undefined : await driver.start(work, signal);
         if (info !== undefined) this.#register(info);
-        if (info !== undefined && this.#status.error !== "")
-          this.#transition("running", { facts: info });
+        if (info !== undefined && this.#status.error !== "") this.#transition("running", { info });
         return this.#finish(await driver.ended(work, signal));
       }
       case "stop": {
@@ -187,19 +208,18 @@ export class TaskController {
         });
         this.#transition("shutdown", {
           message: "shutdown",
-          ...(info === undefined ? {} : { facts: info }),
+          ...(info === undefined ? {} : { info }),
         });
       }
     }
   }
 
-  async #finish({ facts: info, fault }: TaskExit): Promise<void> {
+  async #finish({ info, error }: TaskExit): Promise<void> {
     // Report the exit without waiting for deregistration, so that a replacement can start.
     const deregistered = this.#deregister();
     const exitCode = info.exitCode ?? 0;
-    if (exitCode === 0 && fault === "")
-      this.#transition("complete", { message: "finished", facts: info });
-    else this.#transition("failed", { error: formatExitError(exitCode, fault), facts: info });
+    if (exitCode === 0 && error === "") this.#transition("complete", { message: "finished", info });
+    else this.#transition("failed", { error: formatExitError(exitCode, error), info });
     await deregistered;
   }
 
@@ -208,7 +228,10 @@ export class TaskController {
    * always discoverable.
    */
   #register(info: TaskRuntimeInfo): void {
-    this.#options.registrations.register(toTaskInstance(this.#work, info));
+    this.#options.registrations.register({
+      ...toTaskInstance(this.#work, info),
+      ...(this.#progress && { isReady: this.#progress.ready }),
+    });
     this.#registered = true;
     this.#mayBeInCatalog = true;
     this.#mayHaveStarted = true;
@@ -234,10 +257,12 @@ export class TaskController {
 
   /** Deregisters the task and drains its traffic before it is stopped. */
   async #drain(): Promise<void> {
-    const { ports, networks } = this.#work.task;
+    const { ports, networks, spec } = this.#work.task;
     const isRoutable =
       this.#status.state === "running" &&
-      (networks.length > 0 || ports.some(({ PublishMode }) => PublishMode !== "host"));
+      (networks.length > 0 ||
+        spec.Namespace !== undefined ||
+        ports.some(({ PublishMode }) => PublishMode !== "host"));
     await Promise.all([
       this.#deregister(),
       isRoutable ? this.#options.registrations.retire(this.#work.task) : undefined,
@@ -272,10 +297,10 @@ export class TaskController {
     details: {
       readonly message?: string;
       readonly error?: string;
-      readonly facts?: TaskRuntimeInfo;
+      readonly info?: TaskRuntimeInfo;
     },
   ): void {
-    const { facts: info } = details;
+    const { info } = details;
     const { message, containerId, pid, exitCode, ports } = this.#status;
     this.#status = {
       state,
@@ -286,7 +311,21 @@ export class TaskController {
       pid: info?.pid ?? pid,
       exitCode: info === undefined ? exitCode : info.exitCode,
       ports: info?.ports ?? ports,
+      ...(info?.outOfMemory === true && { outOfMemory: true }),
+      ...this.#getContainerFields(state),
     };
     this.#options.onStatus(this.#status);
+  }
+
+  /** Returns the status fields that only a supervised task has. */
+  #getContainerFields(state: TaskState): Pick<TaskStatus, "ready" | "containers" | "address"> {
+    const { containers, ready } = this.#progress ?? this.#status;
+    if (containers === undefined) return {};
+    const address = this.#progress?.info?.address ?? this.#status.address;
+    return {
+      containers,
+      ready: ready === true && state === "running",
+      ...(address && { address }),
+    };
   }
 }

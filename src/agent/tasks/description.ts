@@ -91,6 +91,7 @@ export class NodeDescriber {
         : describeFromEngine(info);
     const missing = {
       ...(await missingCapabilities()),
+      ...(info?.isPodman && { overlay: { reason: NO_PLUGINS } }),
       ...(outage && { containers: { reason: outage.reason } }),
     };
     const tlsInfo = tls();
@@ -107,6 +108,8 @@ export class NodeDescriber {
     };
   }
 }
+
+const NO_PLUGINS = "Podman does not support network plugins; use Docker Engine";
 
 /** Shows in `node inspect` that the node runs process tasks. */
 const PROCESS_RUNTIME = { Type: "Runtime", Name: "process" } as const;

@@ -1,11 +1,26 @@
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { ContainerWaitReason } from "../../model/index.ts";
 
-/** A permanent task failure. Its message becomes the task's error. */
+export interface TaskErrorOptions {
+  readonly cause?: unknown;
+  readonly reason?: ContainerWaitReason;
+  readonly isWaitingForData?: boolean;
+}
+
+/**
+ * A task failure that repeating the step immediately cannot fix. Its message becomes the task's
+ * error or, if the task retries such failures, the message of the waiting container.
+ */
 export class TaskError extends KvorumError {
   override readonly name = "TaskError";
+  readonly reason: ContainerWaitReason;
+  /** Whether a secret, config or volume is missing that a later assignment may provide. */
+  readonly isWaitingForData: boolean;
 
-  constructor(message: string, options?: { readonly cause?: unknown }) {
+  constructor(message: string, options: TaskErrorOptions = {}) {
     super("internal", message, options);
+    this.reason = options.reason ?? "invalid-config";
+    this.isWaitingForData = options.isWaitingForData ?? false;
   }
 }
 

@@ -6,16 +6,18 @@ const DOCKER_LABEL_PREFIX = "com.docker.";
 
 /**
  * Builds the catalog entry for a running task. It uses the node's address and the first host port
- * if there is one, and otherwise the task's own address and the service's target port.
+ * if there is one, and otherwise the task's own address and its first target or container port.
  */
 export function toTaskInstance(
   { task }: TaskAssignment,
   { ports, address, hasHealthCheck }: TaskRuntimeInfo,
 ): TaskInstance {
   const [hostPort] = ports;
+  const { ContainerSpec: main, Sidecars = [] } = task.spec;
+  const [containerPort] = [main, ...Sidecars].flatMap((container) => container?.Ports ?? []);
   const endpoint =
     hostPort === undefined
-      ? { address, port: task.ports[0]?.TargetPort ?? 0 }
+      ? { address, port: task.ports[0]?.TargetPort ?? containerPort?.Port ?? 0 }
       : { address: "", port: hostPort.PublishedPort ?? 0 };
   const all = Object.fromEntries(
     ports.map(({ TargetPort, PublishedPort }) => [`port-${TargetPort}`, String(PublishedPort)]),

@@ -1,12 +1,15 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type {
   Assignments,
+  ContainerSpec,
+  ContainerStatus,
   LogLine,
   MissingCapabilities,
   NetworkRow,
   NodeReport,
   PortConfig,
   ReadResponse,
+  TaskField,
   TaskLogOptions,
   TaskRow,
 } from "../../model/index.ts";
@@ -34,6 +37,8 @@ export interface TaskInstance {
   readonly port: number;
   /** Whether the task has a health check, in which case it runs only while it is healthy. */
   readonly hasHealthCheck: boolean;
+  /** Whether the task may receive traffic. Absent if it always may while it runs. */
+  readonly isReady?: boolean;
 }
 
 /** Registers tasks with the local agent. */
@@ -50,6 +55,8 @@ export interface TaskRegistrar {
 
 /** Provides overlay networks, which connect containers across nodes. */
 export interface SharedNetworks {
+  /** The file of the network namespace from which this node reaches its containers. */
+  readonly namespace?: string;
   /**
    * The host's DNS servers, which containers use for names that the gateway resolver does not know.
    * `undefined` if there is no gateway resolver, in which case the engine resolves only local
@@ -90,6 +97,60 @@ export interface SharedNetworks {
 export interface TaskAssignment {
   readonly task: TaskRow;
   readonly assigned: Omit<Assignments, "tasks" | "node">;
+  /** Selects a container of a supervised task. Absent if the task is a single container. */
+  readonly run?: ContainerRun;
+}
+
+export type RunAssignment = Required<TaskAssignment>;
+
+/** One run of a container. Each restart in place is a new run. */
+export interface ContainerRun {
+  readonly name: string;
+  /** The number of earlier runs. */
+  readonly number: number;
+  readonly spec: ContainerSpec;
+  readonly sandbox: TaskSandbox;
+  readonly fields: Readonly<Record<TaskField, string>>;
+}
+
+export type RunId = Pick<ContainerRun, "name" | "number">;
+
+export interface RunLogOptions extends TaskLogOptions {
+  readonly run?: RunId | undefined;
+}
+
+/** The network and volumes that the containers of a supervised task share. */
+export interface TaskSandbox {
+  /** Differs whenever the sandbox has been recreated or restarted. */
+  readonly id: string;
+  /** Empty if the task uses the node's network. */
+  readonly address: string;
+  /** The file of the network namespace from which `address` is reachable, if not the agent's. */
+  readonly namespace?: string | undefined;
+  readonly ports: readonly PortConfig[];
+}
+
+/** Sandbox operations. They are idempotent, and fail like those of `TaskDriver`. */
+export interface SandboxDriver {
+  /** Returns the task's sandbox if it is running. */
+  find(work: TaskAssignment): Promise<TaskSandbox | undefined>;
+  /** Starts a new sandbox in place of any previous one. The task's volumes keep their data. */
+  start(work: TaskAssignment, signal: AbortSignal): Promise<TaskSandbox>;
+  /** Releases the sandbox's addresses, ports and files. */
+  stop(work: TaskAssignment): Promise<void>;
+}
+
+export interface ActionLimits {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** The state of a supervised task's containers. */
+export interface TaskProgress {
+  readonly containers: readonly ContainerStatus[];
+  readonly ready: boolean;
+  /** `undefined` while the task has no sandbox. */
+  readonly info: TaskRuntimeInfo | undefined;
 }
 
 /** Runtime information about a started task. */
@@ -102,25 +163,26 @@ export interface TaskRuntimeInfo {
   /** The address at which this node reaches the task, or empty if it uses the node's address. */
   readonly address: string;
   readonly hasHealthCheck: boolean;
+  readonly outOfMemory?: boolean;
 }
 
 /**
- * How a task ended. `fault` gives the reason if the exit code does not explain it, and is otherwise
+ * How a task ended. `error` gives the reason if the exit code does not explain it, and is otherwise
  * empty.
  */
 export interface TaskExit {
-  readonly facts: TaskRuntimeInfo;
-  readonly fault: string;
+  readonly info: TaskRuntimeInfo;
+  readonly error: string;
 }
 
 /**
- * A runtime for tasks. Every step is idempotent, so it can be repeated after an agent restart or a
+ * The steps of a task. Every step is idempotent, so it can be repeated after an agent restart or a
  * lost connection. An aborted step may or may not have taken effect.
  *
  * Permanent failures reject with `TaskError`. After `unavailable` or `timeout` the outcome is
  * unknown, and the step is retried.
  */
-export interface TaskDriver {
+export interface TaskLifecycle {
   /** Prepares everything that the task needs to start. */
   prepare(work: TaskAssignment, signal: AbortSignal): Promise<void>;
   /**
@@ -135,22 +197,44 @@ export interface TaskDriver {
    * it never ran.
    */
   stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined>;
-  /** Streams a task's logs in batches, oldest first. */
-  logs(
-    task: TaskRow,
-    options: TaskLogOptions,
-    signal: AbortSignal,
-  ): AsyncIterable<readonly LogLine[]>;
   /** Removes a task and all its resources, even if it is running. */
   remove(taskId: string): Promise<void>;
+  /** The reason why the task cannot be observed, or `undefined` if it can. */
+  readonly lostReason?: string | undefined;
+  /** Receives each new version of the assignment. */
+  update?(work: TaskAssignment): void;
+  /** Sets the listener for changes that leave the task's state as it is. */
+  observe?(listener: (progress: TaskProgress) => void): void;
+}
+
+/**
+ * A runtime for containers or processes. Its steps act on the container that `TaskAssignment.run`
+ * selects, or else on a task that is a single container.
+ */
+export interface TaskDriver extends TaskLifecycle {
+  readonly sandboxes: SandboxDriver;
+  /** Rejects with `TaskError` if this node cannot apply an option of any container of the task. */
+  validate(task: TaskRow): Promise<void>;
+  /** Runs a command in a container. Returns why it failed, or `undefined` if it exited with 0. */
+  exec(
+    work: RunAssignment,
+    command: readonly string[],
+    limits: ActionLimits,
+  ): Promise<string | undefined>;
+  /** Removes the container and the logs of a run that is not in progress. */
+  removeRun(work: RunAssignment): Promise<void>;
+  /** Streams the logs of a task, or of one run, in batches, oldest first. */
+  logs(
+    task: TaskRow,
+    options: RunLogOptions,
+    signal: AbortSignal,
+  ): AsyncIterable<readonly LogLine[]>;
   /** Returns the IDs of tasks that have resources on this node. */
   listTaskIds(): Promise<readonly string[]>;
   /** Removes the cluster networks that are not in `ids`, since no local task uses them. */
   keepNetworks(ids: ReadonlySet<string>): Promise<void>;
   /** Repairs drift between the tasks and the host. `ended` lists the tasks that must not run. */
   reconcile?(ended: readonly TaskRow[]): Promise<void>;
-  /** The reason why the driver cannot observe its tasks, or `undefined` if it can. */
-  readonly lostReason?: string | undefined;
   /** Returns the optional features that the driver lacks on this node. Polled periodically. */
   missingCapabilities?(): Promise<MissingCapabilities>;
 }

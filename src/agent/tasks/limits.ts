@@ -97,3 +97,26 @@ export const MAX_NAME_SERVERS = 3;
 export const SANDBOX_IDLE_MS = 1_000;
 /** Delay before retrying after the engine rejects a sandbox operation. */
 export const SANDBOX_RETRY_MS = 60_000;
+/** Delay before the second restart in place. Doubles up to the maximum, as in Kubernetes. */
+export const RESTART_BACKOFF_MIN_MS = 10_000;
+export const RESTART_BACKOFF_MAX_MS = 300_000;
+/** A container that has run for this long restarts immediately. */
+export const RESTART_BACKOFF_RESET_MS = 600_000;
+/**
+ * Initial delay before retrying the creation of a container. Doubles up to `CREATE_RETRY_MAX_MS`
+ * or, after a failed pull, up to `RESTART_BACKOFF_MAX_MS`.
+ */
+export const CREATE_RETRY_MIN_MS = 1_000;
+export const CREATE_RETRY_MAX_MS = 10_000;
+/** Exit code of a run whose program could not be started. Matches the container runtimes. */
+export const START_FAILED_EXIT_CODE = 128;
+/** Time to handle the stop signal if hooks or other containers have used up the grace period. */
+export const MIN_STOP_GRACE_MS = 2_000;
+/** Timeout for all post-start hooks of a container. */
+export const POST_START_TIMEOUT_MS = 3_600_000;
+/** Maximum interval of a readiness probe until it first succeeds, so that rollouts wait less. */
+export const FIRST_READINESS_INTERVAL_MS = 1_000;
+/** Maximum length of a DNS label. */
+export const MAX_HOSTNAME_LENGTH = 63;
+/** Maximum length of a value after `$(NAME)` expansion. Linux allows no longer argument. */
+export const MAX_EXPANDED_LENGTH = 128 * 1024;

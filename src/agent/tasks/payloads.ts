@@ -24,6 +24,7 @@ export interface TaskPayload {
 }
 
 export function listPayloads({
+  Name: container,
   Secrets: secrets = [],
   Configs: configs = [],
 }: ContainerSpec): readonly TaskPayload[] {
@@ -49,7 +50,7 @@ export function listPayloads({
             kind,
             id,
             name,
-            file: `${kind}-${at}`,
+            file: `${kind}-${at}${container ? `-${encodeURIComponent(container)}` : ""}`,
             target: file.Name,
             uid: file.UID,
             gid: file.GID,
@@ -110,6 +111,7 @@ export class TaskFiles {
     work: TaskAssignment,
     { spec, context }: ExpandedSpec,
     getFileName: (payload: TaskPayload) => string,
+    directoryId = work.task.id,
   ): Promise<readonly UnownedPayload[]> {
     const payloads = listPayloads(spec).map((payload) => ({
       ...payload,
@@ -127,7 +129,7 @@ export class TaskFiles {
       secrets: quotable("secret"),
       configs: quotable("config"),
     };
-    const directory = await this.getDirectory(work.task.id);
+    const directory = await this.getDirectory(directoryId);
     const unowned: UnownedPayload[] = [];
     for (const payload of payloads) {
       const { kind, id, name, file, content } = payload;

@@ -2,29 +2,40 @@ import { setMaxListeners } from "node:events";
 import { resolve } from "node:path";
 import { Engine, parseDockerHost, validateDockerHost } from "../../lib/docker-client/index.ts";
 import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
+  type ContainerSpec,
   isProcessImage,
+  isSupervised,
   type LogLine,
   type MissingCapabilities,
   type NodeDescription,
   type TaskLogOptions,
   type TaskRow,
 } from "../../model/index.ts";
+import { findContainerSpec, selectRun } from "./container-runs.ts";
 import { NodeDescriber } from "./description.ts";
 import { EngineDriver } from "./docker/driver.ts";
 import { FormerNodeCleaner } from "./docker/former-nodes.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
+import { getDockerName } from "./docker/names.ts";
 import { TaskError } from "./errors.ts";
+import { FileVolumes } from "./file-volumes.ts";
 import type { RunnerClient, SharedNetworks, TaskDriver, TaskRegistrar } from "./interfaces.ts";
 import { TaskFiles } from "./payloads.ts";
 import { ProcessDriver } from "./process/driver.ts";
 import { Reporter } from "./reporter.ts";
-import { TaskManager } from "./tasks.ts";
+import { TaskRecords } from "./supervisor/record.ts";
+import { TaskSupervisor } from "./supervisor/task.ts";
+import type { NodeIdentity } from "./task-data.ts";
+import { TaskManager, type TaskManagerOptions } from "./tasks.ts";
+import { VolumeRemover } from "./volume-remover.ts";
 
 export interface RunnerOptions {
   /** The swarm node ID. */
   readonly nodeId: string;
+  readonly node: NodeIdentity;
   readonly platform: Pick<
     RealPlatform,
     | "clock"
@@ -38,6 +49,8 @@ export interface RunnerOptions {
     | "accounts"
     | "limitedGroups"
     | "growingFiles"
+    | "web"
+    | "grpc"
   >;
   readonly logger: Logger;
   readonly port: RunnerClient;
@@ -82,11 +95,24 @@ export interface TaskOutput {
   readonly lines: AsyncIterable<readonly LogLine[]>;
 }
 
+/** The latest run of one of a task's containers. */
+export interface LocalContainer {
+  readonly task: TaskRow;
+  readonly spec: ContainerSpec;
+  /** The container's name in the engine, or `undefined` for a process. */
+  readonly dockerName: string | undefined;
+}
+
 export interface Runner {
   /** Whether no task is running or starting on this node. */
   readonly idle: boolean;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
+  /**
+   * Finds a container of a local task, by default the main one. The task has its latest status.
+   * Throws `not-found` if the task or the container does not exist.
+   */
+  findContainer(taskId: string, name?: string): LocalContainer;
   /** Returns the logs of one local task, or of all local tasks of a service. */
   logs(
     of: { readonly serviceId: string } | { readonly taskId: string },
@@ -145,6 +171,8 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
           clock,
           logger,
           files: taskFiles,
+          hostFiles: platform.files,
+          pausedList: { files: platform.files, path: `${options.directory}/paused` },
           node,
           spareSandboxes,
           sharedNetworks: options.sharedNetworks,
@@ -187,12 +215,18 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     reporter,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
+    ...createTaskServices(options, { taskFiles, containers, getDriver }),
   });
   monitor?.onChange(() => tasks.reconcile());
+  const readLogs: TaskDriver["logs"] = async function* (task, logOptions, signal) {
+    const run = selectRun(task, (tasks.find(task.id) ?? task).status, logOptions);
+    yield* getDriver(task).logs(task, { ...logOptions, run }, signal);
+  };
   return {
     get idle() {
       return tasks.idle;
     },
+    findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     logs: (of, logOptions, signal) =>
       tasks
         .all()
@@ -201,7 +235,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
         )
         .map((task) => ({
           taskId: task.id,
-          lines: getDriver(task).logs(task, logOptions, signal),
+          lines: readLogs(task, logOptions, signal),
         })),
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
@@ -212,6 +246,45 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
       logger.warn("Cannot remove the containers of this node while its engine is unavailable");
       await formerNodes?.recordOwner();
     },
+  };
+}
+
+/** Creates the parts of the task manager that serve supervised tasks and their volumes. */
+function createTaskServices(
+  { platform, logger, port, nodeId, node, directory }: RunnerOptions,
+  drivers: Pick<TaskManagerOptions, "getDriver"> & {
+    readonly taskFiles: TaskFiles;
+    readonly containers: EngineDriver | undefined;
+  },
+): Pick<TaskManagerOptions, "createLifecycle" | "records" | "volumeRemover"> {
+  const { clock, web, grpc } = platform;
+  const records = new TaskRecords(platform.files, `${directory}/supervised`);
+  const fileVolumes = new FileVolumes(drivers.taskFiles, platform.privateFiles);
+  return {
+    records,
+    createLifecycle: (work) => {
+      const driver = drivers.getDriver(work.task);
+      return isSupervised(work.task.spec)
+        ? new TaskSupervisor(work, { clock, web, grpc, logger, driver, records, fileVolumes, node })
+        : driver;
+    },
+    volumeRemover: new VolumeRemover({
+      logger,
+      removeData: async (volume) => drivers.containers?.removeVolume(volume),
+      report: (id) => port.report({ nodeId, statuses: [], removedVolumes: [id] }),
+    }),
+  };
+}
+
+function findContainer(tasks: TaskManager, taskId: string, name?: string): LocalContainer {
+  const found = tasks.find(taskId);
+  if (found === undefined) throw new KvorumError("not-found", `Task ${taskId} is not on this node`);
+  const task = { ...found.work.task, status: found.status };
+  const run = selectRun(task, task.status, { container: name });
+  return {
+    task,
+    spec: findContainerSpec(task, name),
+    dockerName: isProcess(task) ? undefined : getDockerName({ task, run }),
   };
 }
 
@@ -231,6 +304,10 @@ function unavailableDriver(capability: "containers" | "processes", reason: strin
   };
   return {
     logs,
+    sandboxes: { find: noop, start: reject, stop: noop },
+    validate: reject,
+    exec: reject,
+    removeRun: noop,
     prepare: reject,
     start: reject,
     ended: reject,

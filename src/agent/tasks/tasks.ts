@@ -1,6 +1,7 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { unlessAborted } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
@@ -8,13 +9,22 @@ import {
   getTaskDependencyIds,
   type TaskRow,
   type TaskStatus,
+  type VolumeRow,
 } from "../../model/index.ts";
 import { TaskController } from "./controller.ts";
 import { isTransient } from "./errors.ts";
-import type { RunnerClient, TaskAssignment, TaskDriver, TaskRegistrar } from "./interfaces.ts";
+import type {
+  RunnerClient,
+  TaskAssignment,
+  TaskDriver,
+  TaskLifecycle,
+  TaskRegistrar,
+} from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Reporter } from "./reporter.ts";
 import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
+import type { TaskRecords } from "./supervisor/record.ts";
+import type { VolumeRemover } from "./volume-remover.ts";
 
 export interface TaskManagerOptions {
   readonly clock: Clock;
@@ -25,6 +35,10 @@ export interface TaskManagerOptions {
   readonly drivers: readonly TaskDriver[];
   /** Returns the driver that runs a task. */
   getDriver(task: TaskRow): TaskDriver;
+  /** Returns the task's driver itself, or a supervisor on top of it. */
+  createLifecycle(work: TaskAssignment): TaskLifecycle;
+  readonly records: Pick<TaskRecords, "prune">;
+  readonly volumeRemover: Pick<VolumeRemover, "sweep">;
 }
 
 interface Running {
@@ -45,6 +59,7 @@ export class TaskManager {
   #usedNetworks: ReadonlySet<string> = new Set();
   /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
   readonly #reconciling = new Map<TaskDriver, Promise<void>>();
+  #volumes: readonly VolumeRow[] = [];
   #hasAssignments = false;
   #ending = false;
 
@@ -86,6 +101,10 @@ export class TaskManager {
     if (!(this.#hasAssignments || this.#ending) || this.#scope.closed) return;
     const onError = (error: unknown): void => this.#logFailure("reconcile tasks", error);
     for (const { controller } of this.#running.values()) controller.checkDriver().catch(onError);
+    this.#options.records
+      .prune((id) => this.#running.has(id) || this.#removing.has(id))
+      .catch(onError);
+    this.#removeVolumes();
     for (const driver of this.#options.drivers) {
       if (this.#reconciling.has(driver)) continue;
       const done = this.#reconcileDriver(driver).catch(onError);
@@ -109,6 +128,11 @@ export class TaskManager {
   /** Returns all tasks on this node, running or not. */
   all(): readonly TaskRow[] {
     return [...this.#running.values()].map(({ controller }) => controller.work.task);
+  }
+
+  /** Returns a task's assignment and its latest status, which the servers may not have yet. */
+  find(taskId: string): Pick<TaskController, "work" | "status"> | undefined {
+    return this.#running.get(taskId)?.controller;
   }
 
   async #watchAssignments(signal: AbortSignal): Promise<void> {
@@ -146,10 +170,10 @@ export class TaskManager {
    * the previous assignments, if known.
    */
   #applyAssignments(
-    { tasks, secrets, configs, networks }: Assignments,
+    { tasks, secrets, configs, networks, volumes = [] }: Assignments,
     delta: Assignments["delta"],
   ): void {
-    const assigned = { secrets, configs, networks };
+    const assigned = { secrets, configs, networks, volumes };
     for (const task of delta?.tasks ?? tasks) {
       const known = this.#running.get(task.id);
       if (known === undefined) this.#startTask({ task, assigned });
@@ -157,7 +181,7 @@ export class TaskManager {
         known.controller.update({ task, assigned });
         // Resend the status, since a report may have been lost in a leader change.
         if (
-          isLaterTaskState(known.controller.status.state, task.status.state) &&
+          isUnreported(known.controller.status, task.status) &&
           !this.#options.reporter.hasPending(task.id)
         )
           this.#options.reporter.status(task.id, known.controller.status);
@@ -168,6 +192,21 @@ export class TaskManager {
     if (delta === undefined || networks.length + this.#usedNetworks.size > 0)
       this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
+    this.#volumes = volumes;
+    this.#removeVolumes();
+  }
+
+  #removeVolumes(): void {
+    const isInUse = (id: string): boolean =>
+      [
+        ...this.#removing.values(),
+        ...[...this.#running.values()].map((one) => one.controller),
+      ].some(
+        ({ work, status }) =>
+          !isTerminalTaskState(status.state) &&
+          work.task.volumes?.some(({ volumeId }) => volumeId === id),
+      );
+    this.#options.volumeRemover.sweep(this.#volumes, isInUse);
   }
 
   #listUnassigned(tasks: readonly TaskRow[]): readonly string[] {
@@ -197,7 +236,7 @@ export class TaskManager {
       clock,
       logger,
       registrations,
-      driver,
+      driver: this.#options.createLifecycle(work),
       onStatus,
       waitForSlot,
       isInherited: !this.#hasAssignments,
@@ -244,6 +283,7 @@ export class TaskManager {
     this.#options.reporter.forget(id);
     this.#removing.delete(id);
     this.#keepNetworks(); // Remove any network that only this task used.
+    this.#removeVolumes();
   }
 
   async #reconcileDriver(driver: TaskDriver): Promise<void> {
@@ -300,4 +340,10 @@ export class TaskManager {
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
     await Promise.all(this.#reconciling.values());
   }
+}
+
+/** Reports whether the servers lack a task's latest state or container statuses. */
+function isUnreported(local: TaskStatus, stored: TaskStatus): boolean {
+  if (local.state !== stored.state) return isLaterTaskState(local.state, stored.state);
+  return local.ready !== stored.ready || !deepEqual(local.containers, stored.containers);
 }

@@ -17,6 +17,8 @@ import { MAX_DRAIN_RPC_WAIT_MS } from "./limits.ts";
 /** A TTL of 100 years, so that a task's check never needs to be refreshed. */
 const NEVER_EXPIRES_MS = 100 * 365 * 86_400_000;
 
+const NOT_READY = "The task is not ready";
+
 /**
  * Registers running tasks as services of this agent, so that they appear in the catalog, DNS and
  * the HTTP API.
@@ -36,18 +38,26 @@ export class TaskRegistrations implements TaskRegistrar {
   }
 
   register(instance: TaskInstance): void {
-    this.#agent.local
-      ?.registerService(toServiceDefinition(instance), {
-        replaceExistingChecks: true,
-        isTask: true,
-      })
-      .catch((error: unknown) => {
-        crashOnBug(error);
-        this.#logger.warn("Failed to register task as a service", {
-          task: instance.id,
-          error: getErrorMessage(error),
-        });
+    const { local } = this.#agent;
+    const { id, isReady } = instance;
+    const options = { replaceExistingChecks: true, isTask: true };
+    const registered = local?.registerService(toServiceDefinition(instance), options);
+    // A repeated registration keeps the status of the check, so the status is set separately.
+    const reported =
+      isReady === undefined
+        ? undefined
+        : local?.report(
+            `service:${id}`,
+            isReady ? "passing" : "critical",
+            isReady ? "" : NOT_READY,
+          );
+    Promise.all([registered, reported]).catch((error: unknown) => {
+      crashOnBug(error);
+      this.#logger.warn("Failed to register task as a service", {
+        task: id,
+        error: getErrorMessage(error),
       });
+    });
   }
 
   async deregister(id: string): Promise<void> {
@@ -108,8 +118,8 @@ function looksLikeTask({ id, meta }: LocalService): boolean {
 }
 
 /**
- * A check that always passes. The runner performs the real health check and deregisters unhealthy
- * tasks.
+ * A check that mirrors the task's readiness. The runner performs the real health check and
+ * deregisters unhealthy tasks.
  */
 const TASK_CHECK: CheckDefinition = {
   ...EMPTY_CHECK_DEFINITION,
@@ -126,6 +136,7 @@ function toServiceDefinition({
   address,
   port,
   hasHealthCheck,
+  isReady = true,
 }: TaskInstance): ServiceDefinition {
   return {
     kind: "",
@@ -142,6 +153,6 @@ function toServiceDefinition({
     enableTagOverride: false,
     proxy: undefined,
     connect: undefined,
-    checks: hasHealthCheck ? [TASK_CHECK] : [],
+    checks: hasHealthCheck ? [{ ...TASK_CHECK, status: isReady ? "passing" : "critical" }] : [],
   };
 }

@@ -113,6 +113,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
   const runner = startRunner(scope, {
     nodeId,
+    node: { name: agent.name, address: config.advertiseAddr },
     platform,
     logger: logger.named("runner"),
     port: {
@@ -148,6 +149,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
       overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
       nameServers,
+      namespace: overlay.namespace,
       getDriverSettings: (network) => overlay.getEngineSettings(network),
       adopt: (listed) => overlay.adopt(listed),
       expect: (networkId, address) => overlay.expect(networkId, address),

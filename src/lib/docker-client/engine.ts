@@ -56,6 +56,9 @@ export class Engine implements Disposable {
   readonly #clock: Clock;
   readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   #version: Promise<string> | undefined;
+  /** The engine's minimum API version. It is needed only if the engine is newer than this client. */
+  #minimumVersion: string | undefined;
+  #isPodman = false;
   #suspension: KvorumError | undefined;
   /** One cancel function for each request that is waiting for a response. */
   readonly #pending = new Set<(error: KvorumError) => void>();
@@ -75,6 +78,7 @@ export class Engine implements Disposable {
     this.#suspension = error;
     // The engine may restart with a different API version.
     this.#version = undefined;
+    this.#minimumVersion = undefined;
     for (const cancel of this.#pending) cancel(error);
   }
 
@@ -89,18 +93,30 @@ export class Engine implements Disposable {
       "",
     );
     if (status >= 400) throw parseDockerError(status, body);
-    this.#version = Promise.resolve(negotiateVersion(headers));
+    this.#version = Promise.resolve(await this.#negotiate(headers, timeoutMs));
   }
 
-  /** Returns the negotiated API version: the lower of the engine's and this client's. */
+  /** Whether the last ping was answered by Podman's compatibility API. */
+  get isPodman(): boolean {
+    return this.#isPodman;
+  }
+
+  /** Reports whether the negotiated API version is at least `version`. */
+  async supports(version: string): Promise<boolean> {
+    return !isOlder(await this.version(), version);
+  }
+
+  /**
+   * Returns the negotiated API version: the lower of the engine's and this client's, but at least
+   * the engine's minimum.
+   */
   version(): Promise<string> {
-    this.#version ??= this.#sendBuffered({ method: "GET", path: "/_ping" }, "").then(
-      ({ headers }) => negotiateVersion(headers),
-      (error: unknown) => {
+    this.#version ??= this.#sendBuffered({ method: "GET", path: "/_ping" }, "")
+      .then(({ headers }) => this.#negotiate(headers, CALL_TIMEOUT_MS))
+      .catch((error: unknown) => {
         this.#version = undefined;
         throw error;
-      },
-    );
+      });
     return this.#version;
   }
 
@@ -193,6 +209,19 @@ export class Engine implements Disposable {
     });
   }
 
+  async #negotiate(headers: IncomingHttpHeaders, timeoutMs: number): Promise<string> {
+    this.#isPodman = headers["libpod-api-version"] !== undefined;
+    const maximum = String(headers["api-version"] ?? API_VERSION);
+    if (!isOlder(API_VERSION, maximum)) return maximum;
+    if (this.#minimumVersion === undefined) {
+      const { body } = await this.#sendBuffered({ method: "GET", path: "/version", timeoutMs }, "");
+      // A socket proxy may reject the request, so the body is not necessarily JSON.
+      const [, minimum] = /"MinAPIVersion":\s*"(\d+\.\d+)"/.exec(body.toString("utf8")) ?? [];
+      this.#minimumVersion = minimum ?? API_VERSION;
+    }
+    return isOlder(API_VERSION, this.#minimumVersion) ? this.#minimumVersion : API_VERSION;
+  }
+
   /** Runs a request with a signal that aborts on timeout, on `suspend`, or with `parent`. */
   async #withDeadline<T>(
     call: DockerRequest,
@@ -246,12 +275,8 @@ function toSendOptions(
   return { method, path: prefix + path, headers: headers ?? {}, body, signal: undefined };
 }
 
-function negotiateVersion(headers: IncomingHttpHeaders): string {
-  return lowerVersion(String(headers["api-version"] ?? API_VERSION), API_VERSION);
-}
-
-function lowerVersion(one: string, other: string): string {
+function isOlder(one: string, other: string): boolean {
   const [major = 0, minor = 0] = one.split(".").map(Number);
   const [otherMajor = 0, otherMinor = 0] = other.split(".").map(Number);
-  return major < otherMajor || (major === otherMajor && minor < otherMinor) ? one : other;
+  return major < otherMajor || (major === otherMajor && minor < otherMinor);
 }

@@ -15,7 +15,7 @@ export const FRAME_MAX_BYTES = 16 * 1024 * 1024;
  */
 export const EVENT_MAX_BYTES = 4 * 1024 * 1024;
 /** The newest version of the Engine API that this client was written for. */
-export const API_VERSION = "1.44";
+export const API_VERSION = "1.47";
 /** Idle time on the event stream after which the engine is pinged, to detect a dead TCP peer. */
 export const EVENT_STREAM_IDLE_TIMEOUT_MS = 30_000;
 /** Initial delay before reopening the event stream. Doubles up to `EVENTS_RETRY_MAX_MS`. */

@@ -145,7 +145,12 @@ export async function moveToHelperCgroup(pid: number): Promise<void> {
 }
 
 /** Like Docker, allows as much swap as memory. */
-function settingsV1({ memoryBytes, processors, processes }: ProcessLimits): readonly Setting[] {
+function settingsV1({
+  memoryBytes,
+  processors,
+  processes,
+  cpuShares,
+}: ProcessLimits): readonly Setting[] {
   const settings: Setting[] = [];
   if (memoryBytes !== undefined) {
     settings.push(
@@ -159,12 +164,18 @@ function settingsV1({ memoryBytes, processors, processes }: ProcessLimits): read
       ["cpu", "cpu.cfs_quota_us", String(Math.round(processors * PERIOD_US))],
     );
   }
+  if (cpuShares !== undefined) settings.push(["cpu", "cpu.shares", String(cpuShares)]);
   if (processes !== undefined) settings.push(["pids", "pids.max", String(processes)]);
   return settings;
 }
 
 /** Like Docker, allows as much swap as memory. */
-function settingsV2({ memoryBytes, processors, processes }: ProcessLimits): readonly Setting[] {
+function settingsV2({
+  memoryBytes,
+  processors,
+  processes,
+  cpuShares,
+}: ProcessLimits): readonly Setting[] {
   const settings: Setting[] = [];
   if (memoryBytes !== undefined)
     settings.push(
@@ -173,6 +184,11 @@ function settingsV2({ memoryBytes, processors, processes }: ProcessLimits): read
     );
   if (processors !== undefined)
     settings.push(["cpu", "cpu.max", `${Math.round(processors * PERIOD_US)} ${PERIOD_US}`]);
+  if (cpuShares !== undefined) {
+    // Weights range from 1 to 10,000, and the default of 100 corresponds to 1024 shares.
+    const weight = Math.min(10_000, Math.ceil((cpuShares * 100) / 1024));
+    settings.push(["cpu", "cpu.weight", String(weight)]);
+  }
   if (processes !== undefined) settings.push(["pids", "pids.max", String(processes)]);
   return settings;
 }

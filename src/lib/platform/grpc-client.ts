@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { ByteCollector } from "../util/byte-collector.ts";
 import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
-import { DialError, type DialLimits, dial, dialSecure } from "./dial/index.ts";
+import { DialError, type DialLimits } from "./dial/index.ts";
 import { parseGoAddress } from "./go-address.ts";
 import {
   createGrpcFailure,
@@ -13,6 +13,7 @@ import {
 } from "./grpc-response.ts";
 import type { GrpcClient, GrpcRequest, GrpcResponse } from "./host-interfaces.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
+import { dialInNamespace, dialSecureInNamespace } from "./namespace-dial.ts";
 
 const DEADLINE_EXCEEDED = createGrpcFailure(
   GRPC_STATUS.deadlineExceeded,
@@ -43,7 +44,7 @@ export class RealGrpcClient implements GrpcClient {
 }
 
 async function openConnection(
-  { target, tls, skipVerify, identity }: GrpcRequest,
+  { target, tls, skipVerify, identity, namespace }: GrpcRequest,
   limits: DialLimits,
 ): Promise<Socket> {
   // Unix socket targets are unsupported, because the first slash in a check's target starts the
@@ -52,8 +53,11 @@ async function openConnection(
   const address = parseGoAddress(target);
   if (typeof address === "string") throw new DialError("dial", address);
   return tls
-    ? dialSecure({ ...address, identity, skipVerify, protocols: ["h2"] }, limits)
-    : dial(address, limits);
+    ? dialSecureInNamespace(
+        { ...address, namespace, identity, skipVerify, protocols: ["h2"] },
+        limits,
+      )
+    : dialInNamespace({ ...address, namespace }, limits);
 }
 
 function exchange(

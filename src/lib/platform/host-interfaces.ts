@@ -50,6 +50,7 @@ export interface ProcessRestrictions {
   }[];
   readonly capabilityAdd: readonly string[];
   readonly capabilityDrop: readonly string[];
+  readonly noNewPrivileges?: boolean;
 }
 
 export interface ProcessRequest {
@@ -211,6 +212,8 @@ export interface ProcessLimits {
   readonly processors: number | undefined;
   /** Maximum number of processes and threads. */
   readonly processes: number | undefined;
+  /** Relative CPU weight, where 1024 is the default. */
+  readonly cpuShares?: number;
 }
 
 export interface UnavailableLimits {
@@ -235,6 +238,18 @@ export interface Cgroups {
   remove(name: string): Promise<void>;
 }
 
+export interface DirectoryContent {
+  /** Paths are relative, normalized, and do not start with two dots. */
+  readonly files: readonly {
+    readonly path: string;
+    readonly base64: string;
+    readonly mode: number;
+  }[];
+  /** Relative paths of empty directories that remain across versions. */
+  readonly mountPoints: readonly string[];
+  readonly gid: number;
+}
+
 /** Writes files with restricted access. A uid or gid of -1 leaves that value unchanged. */
 export interface PrivateFiles {
   /** The user that owns all files if this process cannot change owners; otherwise `undefined`. */
@@ -255,6 +270,8 @@ export interface PrivateFiles {
     content: Uint8Array,
     to: { readonly mode: number; readonly uid: number; readonly gid: number },
   ): Promise<void>;
+  /** Replaces the files of a directory so that readers see all old or all new ones. */
+  replaceDirectory(path: string, content: DirectoryContent): Promise<void>;
   /** Removes a file or directory tree. A missing path is not an error. */
   remove(path: string): Promise<void>;
 }
@@ -270,6 +287,8 @@ export interface WebRequest {
   readonly identity?: TlsIdentity | undefined;
   /** If false, a redirect is returned as the response. Defaults to true. */
   readonly followRedirects?: boolean;
+  /** Bypasses the proxy that the environment configures, and connects from this namespace. */
+  readonly direct?: { readonly namespace: string | undefined };
   /** A Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
   /** Total timeout, including redirects. */
@@ -300,6 +319,8 @@ export interface WebClient {
 }
 
 export interface GrpcRequest {
+  /** The file of the network namespace to connect from. */
+  readonly namespace?: string | undefined;
   /** The server address, as `host:port`. */
   readonly target: string;
   readonly tls: boolean;

@@ -1,4 +1,5 @@
 export { msUntilNextPeriod } from "./aligned.ts";
+export { CURRENT_VERSION_LINK } from "./atomic-directory.ts";
 export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
 export {
@@ -30,6 +31,7 @@ export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
 export { ProcessPauseTracker } from "./lost-time.ts";
 export type { MetricRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
+export { dialInNamespace, type NamespaceTarget } from "./namespace-dial.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
 export { pause } from "./pause.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";

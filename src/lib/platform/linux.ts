@@ -4,6 +4,7 @@
 export const AF_UNIX = 1;
 export const AF_INET = 2;
 export const AF_INET6 = 10;
+export const SOCK_STREAM = 1;
 export const SOCK_DGRAM = 2;
 export const SOCK_NONBLOCK_CLOEXEC = 0o2004000;
 export const SOL_SOCKET = 1;
@@ -26,3 +27,6 @@ export const TCP_KEEPCNT = 6;
 
 // falloc.h
 export const FALLOC_FL_COLLAPSE_RANGE = 8;
+
+// sched.h
+export const CLONE_NEWNET = 0x40000000;

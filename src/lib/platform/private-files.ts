@@ -12,7 +12,8 @@ import {
 } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
-import type { PrivateFiles } from "./host-interfaces.ts";
+import { replaceDirectory } from "./atomic-directory.ts";
+import type { DirectoryContent, PrivateFiles } from "./host-interfaces.ts";
 
 /** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
 const IN_MEMORY = [0x01021994, 0x858458f6];
@@ -73,6 +74,10 @@ export class RealPrivateFiles implements PrivateFiles {
       await ensureOwner(path, owner);
       await chmod(path, mode);
     });
+  }
+
+  replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
+    return withDiskError(path, () => replaceDirectory(path, content));
   }
 
   async remove(path: string): Promise<void> {

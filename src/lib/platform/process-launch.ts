@@ -72,7 +72,8 @@ function privilegePrefix({ user, restrictions }: Partial<ProcessContext>): reado
     process.getuid?.() === 0
       ? rootOptions(user, restrictions)
       : unprivilegedOptions(user, restrictions);
-  return options.length === 0 ? [] : [findTool("setpriv"), ...options, "--"];
+  const all = new Set([...options, ...(restrictions?.noNewPrivileges ? ["--no-new-privs"] : [])]);
+  return all.size === 0 ? [] : [findTool("setpriv"), ...all, "--"];
 }
 
 function rootOptions(

@@ -10,6 +10,7 @@ export interface SystemCalls {
    */
   readonly socket: (family: number, type: number, protocol: number) => number;
   readonly close: (fd: number) => number;
+  readonly setns: (fd: number, type: number) => number;
   readonly bind: (fd: number, address: Uint8Array, bytes: number) => number;
   readonly setsockopt: (
     fd: number,
@@ -81,6 +82,7 @@ async function load(): Promise<SystemCalls | undefined> {
     return {
       socket: libc.func("int socket(int, int, int)"),
       close: libc.func("int close(int)"),
+      setns: libc.func("int setns(int, int)"),
       bind: libc.func("int bind(int, const void *, uint32_t)"),
       setsockopt: libc.func("int setsockopt(int, int, int, const void *, uint32_t)"),
       getsockopt: libc.func("int getsockopt(int, int, int, void *, void *)"),

@@ -14,9 +14,12 @@ import {
   dialUrl,
   getRootCause,
   getSystemErrorCode,
+  getUrlEndpoint,
+  type UrlConnection,
 } from "./dial/index.ts";
 import type { WebClient, WebRequest, WebResponse } from "./host-interfaces.ts";
 import { MAX_HTTP_REDIRECTS, WEB_HEADERS_MAX_BYTES } from "./limits.ts";
+import { dialInNamespace, dialSecureInNamespace } from "./namespace-dial.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /** An HTTP client that opens a new connection for each request, as health checks require. */
@@ -69,9 +72,8 @@ async function sendOnce(request: WebRequest, deadline: number): Promise<Outcome>
  * arrived, a truncated or endless body does not change the result.
  */
 async function exchange(request: WebRequest, url: URL, limits: DialLimits): Promise<Outcome> {
-  const { identity, skipVerify = false, socketPath } = request;
-  const connection =
-    socketPath === undefined ? await dialUrl(url, { identity, skipVerify }, limits) : undefined;
+  const { socketPath } = request;
+  const connection = socketPath === undefined ? await connect(request, url, limits) : undefined;
   if (connection !== undefined) markAsHealthCheck(connection.socket);
   const headers = [
     ...withBasicAuth(withHost(request.headers, url), url),
@@ -125,6 +127,23 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
     });
     sent.end(request.body);
   });
+}
+
+async function connect(
+  { identity, skipVerify = false, direct }: WebRequest,
+  url: URL,
+  limits: DialLimits,
+): Promise<UrlConnection> {
+  if (direct === undefined) return dialUrl(url, { identity, skipVerify }, limits);
+  const target = {
+    ...getUrlEndpoint(url),
+    ...direct,
+    identity,
+    skipVerify,
+    protocols: ["http/1.1"],
+  };
+  const dial = url.protocol === "https:" ? dialSecureInNamespace : dialInNamespace;
+  return { socket: await dial(target, limits), proxy: undefined };
 }
 
 /** Adds a Host header if there is none. Node does not add one when headers are passed as a list. */

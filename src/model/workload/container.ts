@@ -9,7 +9,7 @@ export interface ContainerOptions {
   readonly Name?: string;
   /** Limits for this container. If absent, the limits of the task apply. */
   readonly Limits?: Resources & { readonly Pids?: number };
-  /** Defaults to `missing`. */
+  /** If absent, the image is pulled, and a local copy is used if that fails. */
   readonly PullPolicy?: "always" | "missing" | "never";
   /** The image platform to pull, such as `linux/arm64`. */
   readonly Platform?: string;

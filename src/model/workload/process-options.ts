@@ -1,5 +1,6 @@
+import { listContainers } from "./instances.ts";
 import { isProcessImage } from "./process-image.ts";
-import type { ContainerSpec, TaskSpec } from "./spec.ts";
+import type { ContainerSpec, Privileges, TaskSpec } from "./spec.ts";
 
 /** Docker's ulimit names, except `locks`, which Linux ignores and Kvorum uses to mark tasks. */
 const ULIMITS = new Set(
@@ -42,7 +43,7 @@ const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
     limits.filter((limit) => !isProcessUlimit(limit)).map(({ Name }) => `--ulimit ${Name}`),
   Isolation: ({ Isolation: isolation = "" }) =>
     ["", "default", "process"].includes(isolation) ? [] : ["--isolation"],
-  Privileges: unsupported("Privileges", "privileges (--credential-spec, SELinux labels)"),
+  Privileges: ({ Privileges }) => listUnsupportedPrivileges(Privileges ?? {}),
   TTY: unsupported("TTY", "--tty"),
   OpenStdin: unsupported("OpenStdin", "stdin_open"),
   ReadOnly: unsupported("ReadOnly", "--read-only"),
@@ -75,14 +76,33 @@ export function isProcessUlimit({ Name }: { readonly Name: string }): boolean {
 }
 
 /** Lists the options of a process task that only a container can honor. Empty for a container. */
-export function getUnsupportedProcessOptions({
-  ContainerSpec: container = {},
-  LogDriver: logDriver,
-}: TaskSpec): readonly string[] {
-  if (!isProcessImage(container.Image ?? "")) return [];
+export function getUnsupportedProcessOptions(task: TaskSpec): readonly string[] {
+  const containers = listContainers(task);
+  const processes = containers.filter(({ Image = "" }) => isProcessImage(Image));
+  if (processes.length === 0) return [];
+  const { SwapBytes, MemorySwappiness } = task.Resources ?? {};
+  const options = [
+    ...processes.flatMap((spec) => Object.values(RULES).flatMap((rule) => rule(spec))),
+    ...(processes.length < containers.length ? ["containers in the same task"] : []),
+    ...(isSet(task.LogDriver) ? ["--log-driver or --log-opt"] : []),
+    ...(isSet(task.Volumes) ? ["volumes"] : []),
+    ...((SwapBytes ?? MemorySwappiness) === undefined ? [] : ["swap settings"]),
+  ];
+  return [...new Set(options)];
+}
+
+function listUnsupportedPrivileges({
+  CredentialSpec,
+  SELinuxContext,
+  Seccomp,
+  AppArmor,
+}: Privileges): readonly string[] {
   return [
-    ...Object.values(RULES).flatMap((rule) => rule(container)),
-    ...(isSet(logDriver) ? ["--log-driver or --log-opt"] : []),
+    ...(isSet({ CredentialSpec, SELinuxContext })
+      ? ["privileges (--credential-spec, SELinux labels)"]
+      : []),
+    ...(isSet(Seccomp) && Seccomp?.Mode !== "unconfined" ? ["seccomp profiles"] : []),
+    ...(AppArmor?.Mode === "default" ? ["AppArmor profiles"] : []),
   ];
 }
 

@@ -1,4 +1,3 @@
-import { isJsonObject } from "../../lib/util/json.ts";
 import type { DataReference } from "./container.ts";
 import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
@@ -36,12 +35,11 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 /** Returns the lowest feature level at which an agent applies all options of a task. */
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
   const container = spec.ContainerSpec ?? {};
-  const privileges: unknown = container.Privileges;
   const usesLevel1 =
     isSupervised(spec) ||
     LEVEL_1_TASK_FIELDS.some((field) => spec[field] !== undefined) ||
     LEVEL_1_CONTAINER_FIELDS.some((field) => Boolean(container[field])) ||
-    (isJsonObject(privileges) && LEVEL_1_PRIVILEGES.some((field) => Boolean(privileges[field]))) ||
+    LEVEL_1_PRIVILEGES.some((field) => Boolean(container.Privileges?.[field])) ||
     Boolean(container.Healthcheck?.StartInterval) ||
     container.Mounts?.some(hasLevel1MountOptions) === true ||
     spec.Resources?.SwapBytes !== undefined ||

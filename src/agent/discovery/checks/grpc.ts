@@ -1,3 +1,4 @@
+import type { GrpcClient, GrpcRequest } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
@@ -28,30 +29,35 @@ async function probe(
   if (grpc === undefined)
     throw new KvorumError("unavailable", "gRPC checks are not supported on this agent");
   const [target = "", ...service] = definition.grpc.split("/");
-  const { code, message, reply } = await grpc.call({
+  const failure = await checkGrpcHealth(grpc, service.join("/"), {
     target,
     tls: definition.grpcUseTls,
     skipVerify: definition.tlsSkipVerify,
     identity,
-    method: METHOD,
-    message: encodeHealthCheckRequest(service.join("/")),
     timeoutMs: definition.timeoutMs > 0 ? definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS,
     signal,
   });
-  if (code !== 0) return critical(formatRpcError(code, message));
-  if (reply === undefined) return critical("EOF");
-  const state = decodeHealthCheckStatus(reply);
-  if (typeof state === "string")
-    return critical(
-      formatRpcError(INTERNAL, `grpc: failed to unmarshal the received message ${state}`),
-    );
-  if (state === SERVING)
-    return { status: "passing", output: `gRPC check ${definition.grpc}: success` };
-  return critical("gRPC application didn't report service healthy");
+  if (failure !== undefined) return { status: "critical", output: failure };
+  return { status: "passing", output: `gRPC check ${definition.grpc}: success` };
 }
 
-function critical(output: string): CheckResult {
-  return { status: "critical", output };
+/** Returns why a gRPC service is unhealthy, or `undefined` if it is serving. */
+export async function checkGrpcHealth(
+  grpc: GrpcClient,
+  service: string,
+  request: Omit<GrpcRequest, "method" | "message">,
+): Promise<string | undefined> {
+  const { code, message, reply } = await grpc.call({
+    ...request,
+    method: METHOD,
+    message: encodeHealthCheckRequest(service),
+  });
+  if (code !== 0) return formatRpcError(code, message);
+  if (reply === undefined) return "EOF";
+  const state = decodeHealthCheckStatus(reply);
+  if (typeof state === "string")
+    return formatRpcError(INTERNAL, `grpc: failed to unmarshal the received message ${state}`);
+  return state === SERVING ? undefined : "gRPC application didn't report service healthy";
 }
 
 function formatRpcError(code: number, message: string): string {

@@ -95,6 +95,8 @@ export class Overlay {
    * source address identifies the container.
    */
   readonly network: Network = new NamespaceNetwork(namespacePath(OVERLAY_NAMESPACE));
+  /** The file of that namespace. */
+  readonly namespace = namespacePath(OVERLAY_NAMESPACE);
   /** Virtual IPs. Each service has one on each of its networks. */
   readonly virtualAddresses: VirtualAddresses;
   /** The node's own addresses on overlay networks. */

@@ -15,12 +15,15 @@ export interface ContainerState {
   readonly running: boolean;
   /** `none` if the container has no health check. */
   readonly health: "none" | "starting" | "healthy" | "unhealthy";
-  readonly outOfMemory: boolean;
+  /** The start time as the engine formats it. */
+  readonly startedAt: string;
+  /** The container's IPv4 address on each of its networks. */
+  readonly addresses: readonly string[];
   /** The engine's error message for a failed start. */
   readonly error: string;
   /** ID of the container whose network namespace this one shares, if any. */
   readonly sandbox: string | undefined;
-  readonly facts: TaskRuntimeInfo;
+  readonly info: TaskRuntimeInfo;
 }
 
 /** Go's zero time, used for events that have not happened. */
@@ -31,22 +34,27 @@ export function parseContainerState(container: JsonObject): ContainerState {
   const running = state["Running"] === true;
   const health = String(getObjectField(state, "Health")["Status"] ?? "none");
   const network = getObjectField(container, "NetworkSettings");
+  const addresses = listAddresses(network);
+  const exitCode = running ? 0 : Number(state["ExitCode"] ?? 0);
   return {
     id: String(container["Id"] ?? ""),
     started: state["StartedAt"] !== undefined && state["StartedAt"] !== ZERO_TIME,
     running,
     health:
       health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
-    outOfMemory: state["OOMKilled"] === true,
+    startedAt: String(state["StartedAt"] ?? ""),
+    addresses,
     error: String(state["Error"] ?? ""),
     sandbox: getSandboxId(container),
-    facts: {
+    info: {
       containerId: String(container["Id"] ?? ""),
       pid: Number(state["Pid"] ?? 0),
-      exitCode: running ? 0 : Number(state["ExitCode"] ?? 0),
+      exitCode,
       ports: parsePortBindings(getObjectField(network, "Ports")),
-      address: getContainerAddress(network),
+      address: addresses[0] ?? "",
       hasHealthCheck: health !== "none",
+      // The engine also sets the flag if the kernel killed only a child process.
+      outOfMemory: state["OOMKilled"] === true && exitCode !== 0,
     },
   };
 }
@@ -61,15 +69,16 @@ export function getSandboxId(container: JsonObject): string | undefined {
   )?.[1];
 }
 
+/** Reports whether a container is a sandbox of the pool. A task's own one has the task's labels. */
 export function isSandbox(container: JsonObject): boolean {
   const labels = getObjectField(container, "Labels");
   return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);
 }
 
-/** Returns the container's address on the default bridge, or else on its first network. */
-function getContainerAddress(network: JsonObject): string {
+/** Returns the container's addresses, starting with the one on the default bridge. */
+function listAddresses(network: JsonObject): readonly string[] {
   const all = [network, ...Object.values(getObjectField(network, "Networks")).filter(isJsonObject)];
-  return all.map((one) => String(one["IPAddress"] ?? "")).find((address) => address !== "") ?? "";
+  return all.map((one) => String(one["IPAddress"] ?? "")).filter((address) => address !== "");
 }
 
 /** Parses the port bindings. A port bound for both IPv4 and IPv6 appears twice. */

@@ -1,82 +1,182 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import type { ContainerSpec, Mount, PortConfig, TaskRow } from "../../../model/index.ts";
-import { taskLabels } from "../labels.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
+import {
+  type ContainerSpec,
+  listContainers,
+  type PortConfig,
+  type TaskRow,
+} from "../../../model/index.ts";
+import type { TaskAssignment } from "../interfaces.ts";
+import { LABEL_CONTAINER, taskLabels } from "../labels.ts";
+import { getObjectField } from "./container-state.ts";
+import type { HostMounts } from "./mounts.ts";
+import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig } from "./networks.ts";
+import { buildSecurityOptions } from "./restrictions.ts";
+
+/** Part of the body of `POST /containers/create`. */
+type ConfigPart = JsonObject & { readonly HostConfig: JsonObject };
 
 /**
- * Builds the body of `POST /containers/create` for a task. Templates in the spec must already be
- * expanded.
+ * Builds the body of `POST /containers/create` for a container of a task. The spec must already be
+ * expanded. Without `attachments`, the container joins the task's own sandbox.
  */
 export function buildContainerConfig(
-  task: TaskRow,
+  { task, run }: TaskAssignment,
   {
     spec,
-    binds,
+    mounts,
     attachments,
   }: {
     readonly spec: ContainerSpec;
-    readonly binds: readonly JsonObject[];
-    readonly attachments: ContainerNetworkConfig;
+    readonly mounts: HostMounts;
+    readonly attachments: ContainerNetworkConfig | undefined;
   },
 ): JsonObject {
-  const command = spec.Command ?? [];
-  const args = spec.Args ?? [];
-  // Ingress ports get an ephemeral host port, through which agents forward traffic to the task.
-  const ports = task.ports.map((port) =>
-    port.PublishMode === "host" ? port : { ...port, PublishedPort: 0 },
-  );
+  const { Command: command = [], Args: args = [] } = spec;
+  const namespaces =
+    attachments === undefined ? joinSandbox(task) : buildNamespaceConfig(task, spec, attachments);
   return {
     Image: spec.Image ?? "",
-    Labels: { ...spec.Labels, ...taskLabels(task) },
+    Labels: { ...spec.Labels, ...taskLabels(task), ...(run && { [LABEL_CONTAINER]: run.name }) },
     Env: [...(spec.Env ?? []), ...buildGenericResourceEnv(task)],
-    ...(command.length === 0
-      ? args.length === 0
-        ? {}
-        : { Cmd: args }
-      : { Entrypoint: command, Cmd: args }),
+    ...(command.length > 0 && { Entrypoint: command }),
+    ...(command.length + args.length > 0 && { Cmd: args }),
     ...omitUndefined({
-      Hostname: spec.Hostname,
       User: spec.User,
       WorkingDir: spec.Dir,
       StopSignal: spec.StopSignal,
       Tty: spec.TTY,
       OpenStdin: spec.OpenStdin,
+      StdinOnce: spec.StdinOnce,
     }),
     ...(spec.Healthcheck === undefined ? {} : { Healthcheck: { ...spec.Healthcheck } }),
-    ExposedPorts: Object.fromEntries(ports.map((port) => [formatDockerPort(port), {}])),
+    ...namespaces,
     HostConfig: {
       ...buildHostConfig(task, spec),
-      ...(attachments.nameServers === undefined ? {} : { Dns: attachments.nameServers }),
-      ...(attachments.mode === undefined ? {} : { NetworkMode: attachments.mode }),
-      PortBindings: buildPortBindings(ports),
-      Mounts: [...(spec.Mounts ?? []).map(toEngineMount), ...binds],
+      ...buildResources(task, spec),
+      ...namespaces.HostConfig,
+      ...mounts,
     },
+  };
+}
+
+/**
+ * Builds the body of `POST /containers/create` for a task's own sandbox. `spec` is that of the main
+ * container, or `undefined` if the sandbox only holds volumes.
+ */
+export function buildTaskSandboxConfig(
+  task: TaskRow,
+  {
+    base,
+    spec,
+    mounts,
+    attachments,
+  }: {
+    readonly base: JsonObject;
+    readonly spec: ContainerSpec | undefined;
+    readonly mounts: readonly JsonObject[];
+    readonly attachments: ContainerNetworkConfig;
+  },
+): JsonObject {
+  const containers = listContainers(task.spec);
+  const shared = {
+    ...spec,
+    Hosts: [...new Set(containers.flatMap(({ Hosts = [] }) => Hosts))],
+    Sysctls: Object.fromEntries(containers.flatMap(({ Sysctls = {} }) => Object.entries(Sysctls))),
+    ShmSize: Math.max(...containers.map(({ ShmSize = 0 }) => ShmSize)),
+  };
+  const namespaces = spec && buildNamespaceConfig(task, shared, attachments);
+  return {
+    ...base,
+    ...namespaces,
+    Labels: { ...getObjectField(base, "Labels"), ...taskLabels(task) },
+    HostConfig: {
+      ...getObjectField(base, "HostConfig"),
+      ...namespaces?.HostConfig,
+      IpcMode: task.spec.IpcMode ?? "shareable",
+      // The first process of a shared PID namespace must reap orphans.
+      Init: task.spec.PidMode === "task",
+      Mounts: mounts,
+    },
+  };
+}
+
+/** Returns the settings of the container that owns the task's network, UTS and IPC namespaces. */
+function buildNamespaceConfig(
+  task: TaskRow,
+  spec: ContainerSpec,
+  attachments: ContainerNetworkConfig,
+): ConfigPart {
+  // Ingress ports get an ephemeral host port, through which agents forward traffic to the task.
+  const ports = task.ports.map((port) =>
+    port.PublishMode === "host" ? port : { ...port, PublishedPort: 0, HostIp: "" },
+  );
+  return {
+    ...omitUndefined({ Hostname: spec.Hostname, Domainname: task.spec.Domain }),
+    ExposedPorts: Object.fromEntries(ports.map((port) => [formatDockerPort(port), {}])),
+    HostConfig: omitUndefined({
+      Sysctls: spec.Sysctls,
+      Dns: attachments.nameServers,
+      DnsSearch: spec.DNSConfig?.Search,
+      DnsOptions: spec.DNSConfig?.Options,
+      ExtraHosts: spec.Hosts?.flatMap(extraHost),
+      NetworkMode: attachments.mode,
+      PortBindings: buildPortBindings(ports),
+      ShmSize: spec.ShmSize || undefined,
+      IpcMode: task.spec.IpcMode,
+      PidMode: task.spec.PidMode === "host" ? "host" : undefined,
+    }),
     // Older engines accept only one network at creation. The others are connected afterwards.
     NetworkingConfig: { EndpointsConfig: Object.fromEntries(attachments.endpoints.slice(0, 1)) },
   };
 }
 
-function buildHostConfig(task: TaskRow, spec: ContainerSpec): JsonObject {
-  const limits = task.spec.Resources?.Limits;
-  const dns = spec.DNSConfig ?? {};
-  const log = task.spec.LogDriver;
+function joinSandbox(task: TaskRow): ConfigPart {
+  const sandbox = `container:${getSandboxName(task)}`;
+  const { PidMode, IpcMode = sandbox } = task.spec;
+  return {
+    HostConfig: omitUndefined({
+      NetworkMode: sandbox,
+      IpcMode,
+      PidMode: PidMode === "task" ? sandbox : PidMode,
+    }),
+  };
+}
+
+function buildHostConfig({ spec: task }: TaskRow, spec: ContainerSpec): JsonObject {
+  const { LogDriver: log, VolumeGroup: group } = task;
   return omitUndefined({
-    GroupAdd: spec.Groups,
+    GroupAdd: group === undefined ? spec.Groups : [...(spec.Groups ?? []), String(group)],
     ReadonlyRootfs: spec.ReadOnly,
     Isolation: spec.Isolation,
     Init: spec.Init,
-    Sysctls: spec.Sysctls,
+    Privileged: spec.Privileged,
+    Devices: spec.Devices?.map(({ Source, Target, Permissions }) => ({
+      PathOnHost: Source,
+      PathInContainer: Target,
+      CgroupPermissions: Permissions,
+    })),
     CapAdd: spec.CapabilityAdd,
     CapDrop: spec.CapabilityDrop,
     Ulimits: (spec.Ulimits ?? []).map(({ Name, Hard, Soft }) => ({ Name, Hard, Soft })),
-    SecurityOpt: securityOptions(spec.Privileges as JsonValue | undefined),
-    DnsSearch: dns.Search,
-    DnsOptions: dns.Options,
-    ExtraHosts: spec.Hosts?.flatMap(extraHost),
+    SecurityOpt: buildSecurityOptions(spec),
     LogConfig: log?.Name === undefined ? undefined : { Type: log.Name, Config: log.Options ?? {} },
-    NanoCpus: limits?.NanoCPUs,
-    Memory: limits?.MemoryBytes,
-    PidsLimit: limits?.Pids === 0 ? undefined : limits?.Pids,
+  });
+}
+
+function buildResources({ spec: task }: TaskRow, spec: ContainerSpec): JsonObject {
+  const { Limits, SwapBytes: swap, MemorySwappiness } = task.Resources ?? {};
+  const { NanoCPUs, MemoryBytes: memory, Pids } = spec.Limits ?? Limits ?? {};
+  return omitUndefined({
+    NanoCpus: NanoCPUs,
+    Memory: memory,
+    // The engine's limit covers memory and swap together.
+    MemorySwap: swap === undefined || !memory ? undefined : swap < 0 ? -1 : memory + swap,
+    MemorySwappiness,
+    PidsLimit: Pids || undefined,
+    CpuShares: spec.CpuShares,
+    CpusetCpus: spec.CpuSet,
+    OomScoreAdj: spec.OomScoreAdj,
   });
 }
 
@@ -91,10 +191,6 @@ function extraHost(line: string): readonly string[] {
   return address === undefined || name === undefined ? [] : [`${name}:${address}`];
 }
 
-function toEngineMount(mount: Mount): JsonObject {
-  return JSON.parse(JSON.stringify(mount)) as JsonObject;
-}
-
 export function formatDockerPort({ TargetPort, Protocol }: PortConfig): string {
   return `${TargetPort ?? 0}/${Protocol ?? "tcp"}`;
 }
@@ -105,7 +201,7 @@ function buildPortBindings(ports: readonly PortConfig[]): JsonObject {
     const name = formatDockerPort(port);
     byTarget.set(name, [
       ...(byTarget.get(name) ?? []),
-      { HostIp: "", HostPort: port.PublishedPort ? String(port.PublishedPort) : "" },
+      { HostIp: port.HostIp ?? "", HostPort: port.PublishedPort ? String(port.PublishedPort) : "" },
     ]);
   }
   return Object.fromEntries(byTarget);
@@ -121,20 +217,5 @@ export function buildGenericResourceEnv({ genericResources }: TaskRow): readonly
   }
   return [...byKind].map(
     ([kind, values]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${values.join(",")}`,
-  );
-}
-
-function securityOptions(privileges: JsonValue | undefined): readonly string[] | undefined {
-  const context = isJsonObject(privileges) ? privileges["SELinuxContext"] : undefined;
-  if (!isJsonObject(context)) return undefined;
-  if (context["Disable"] === true) return ["label=disable"];
-  const parts = {
-    user: context["User"],
-    role: context["Role"],
-    type: context["Type"],
-    level: context["Level"],
-  };
-  return Object.entries(parts).flatMap(([name, value]) =>
-    typeof value === "string" && value !== "" ? [`label=${name}:${value}`] : [],
   );
 }

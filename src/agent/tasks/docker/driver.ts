@@ -1,13 +1,27 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
+import type { Engine } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { unlessAborted } from "../../../lib/util/abort.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
-import { type NodeDescription, type TaskRow, taskName } from "../../../model/index.ts";
-import { isTransient, TaskError } from "../errors.ts";
-import { expandTaskSpec } from "../expand-spec.ts";
 import type {
+  ContainerSpec,
+  LogLine,
+  NodeDescription,
+  TaskRow,
+  VolumeRow,
+} from "../../../model/index.ts";
+import { findContainerSpec } from "../container-runs.ts";
+import { isTransient, TaskError } from "../errors.ts";
+import {
+  type ExpandedSpec,
+  expandTaskSpec,
+  expandTemplates,
+  getContainerSpec,
+} from "../expand-spec.ts";
+import type {
+  ActionLimits,
+  RunAssignment,
+  RunLogOptions,
   SharedNetworks,
   TaskAssignment,
   TaskDriver,
@@ -15,27 +29,33 @@ import type {
   TaskRuntimeInfo,
 } from "../interfaces.ts";
 import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
-import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
 import { ContainerNameReporter } from "./attached-names.ts";
 import { buildContainerConfig } from "./container.ts";
-import { type ContainerState, parseContainerState } from "./container-state.ts";
+import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
+import { isStatus, withTaskError } from "./errors.ts";
+import { ContainerCommands } from "./exec.ts";
 import type { FormerNodeCleaner } from "./former-nodes.ts";
 import { ImagePuller } from "./images.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
-import { EngineNetworks } from "./networks.ts";
+import { ContainerMounts, type MountsOptions } from "./mounts.ts";
+import { getDockerName } from "./names.ts";
+import { type ContainerNetworkConfig, EngineNetworks } from "./networks.ts";
+import { createContainer, removeContainer } from "./operations.ts";
 import { removePayloadWriter, writePayloadsViaDocker } from "./payload-writer.ts";
+import { findRegistryAuth } from "./registry-auth.ts";
+import { checkRestrictions, needsImageUser, resolveUser } from "./restrictions.ts";
 import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
-import { type ContainerSubscription, ContainerWatch } from "./watch.ts";
+import { TaskSandboxes } from "./task-sandbox.ts";
+import { EngineVolumes } from "./volumes.ts";
+import { ContainerWatch } from "./watch.ts";
 
-export interface EngineDriverOptions {
-  readonly engine: Engine;
+export interface EngineDriverOptions extends MountsOptions {
   readonly monitor: EngineMonitor;
   readonly formerNodes: FormerNodeCleaner;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
-  readonly files: TaskFiles;
   readonly sharedNetworks: SharedNetworks | undefined;
   readonly spareSandboxes: number;
   node(): Promise<NodeDescription>;
@@ -46,199 +66,213 @@ export interface EngineDriverOptions {
  * idempotent.
  */
 export class EngineDriver implements TaskDriver {
+  readonly sandboxes: TaskSandboxes;
   readonly #options: EngineDriverOptions;
   readonly #engine: Engine;
   readonly #watch: ContainerWatch;
-  readonly #sandboxes: SandboxPool;
+  readonly #pool: SandboxPool;
   readonly #images: ImagePuller;
   readonly #networks: EngineNetworks;
-  /** Tasks whose containers were just created and therefore cannot have been started. */
+  readonly #volumes: EngineVolumes;
+  readonly #mounts: ContainerMounts;
+  readonly #commands: ContainerCommands;
+  /** Names of the containers that were just created and therefore cannot have been started. */
   readonly #fresh = new Set<string>();
 
   constructor(scope: Scope, options: EngineDriverOptions) {
+    const { engine, sharedNetworks } = options;
     this.#options = options;
-    this.#engine = options.engine;
+    this.#engine = engine;
     this.#watch = new ContainerWatch(scope, {
       ...options,
-      taskIn: (sandbox) => this.#sandboxes.findTask(sandbox),
+      taskIn: (sandbox) => this.#pool.findTask(sandbox),
     });
-    this.#sandboxes = new SandboxPool(scope, { ...options, watch: this.#watch });
+    this.#pool = new SandboxPool(scope, { ...options, watch: this.#watch });
     this.#images = new ImagePuller(options);
     this.#networks = new EngineNetworks(scope, options);
-    const { sharedNetworks } = options;
+    this.#volumes = new EngineVolumes(engine, this.#watch, options.nodeId);
+    this.#mounts = new ContainerMounts(options);
+    this.#commands = new ContainerCommands(engine);
+    this.sandboxes = new TaskSandboxes({
+      ...options,
+      pool: this.#pool,
+      networks: this.#networks,
+      volumes: this.#volumes,
+      mounts: this.#mounts,
+      removeLeftovers: () => options.formerNodes.removeContainers(),
+    });
     if (sharedNetworks !== undefined)
       new ContainerNameReporter(scope, { ...options, sharedNetworks });
   }
 
+  async validate({ spec }: TaskRow): Promise<void> {
+    await this.#options.node();
+    const info =
+      this.#options.monitor.info?.info ??
+      (await this.#engine.object({ method: "GET", path: "/info" }));
+    checkRestrictions(spec, info);
+  }
+
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
     const { task } = work;
-    const { spec } = expandTaskSpec(task, await this.#options.node());
+    const { spec } = expandTaskSpec(work, await this.#options.node());
+    await this.validate(task);
     // Containers from this agent's previous node ID may still hold this task's ports, addresses and
     // volumes.
     await unlessAborted(this.#options.formerNodes.removeContainers(), signal);
-    const pullError = await this.#images.pullFor(task, spec.Image ?? "", signal);
-    const sandbox = canUseSandbox(task, spec) ? await this.#sandboxes.take(task.id) : undefined;
-    const attachments = {
-      ...(await this.#networks.attach(work)),
-      ...(sandbox !== undefined && { mode: `container:${sandbox}` }),
-    };
-    const payloads = listPayloads(spec);
-    // Bind mount sources must exist at creation. Their content is written when the container
-    // starts.
-    if (payloads.length > 0)
-      await this.#options.files.createDirectory(task.id, { uid: -1, gid: -1 });
-    for (const { file } of payloads) await this.#options.files.touch(task.id, file);
-    const directory = await this.#options.files.getDirectory(task.id);
-    const binds = payloads.map((payload) => ({
-      Type: "bind",
-      Source: `${directory}/${payload.file}`,
-      Target: resolveTargetPath(payload),
-      ReadOnly: true,
-    }));
-    await this.#create(task, {
-      body: buildContainerConfig(task, { spec, binds, attachments }),
-      pullError,
-      signal,
-    });
-    for (const [name, endpoint] of attachments.endpoints.slice(1)) {
-      const body = { Container: taskName(task), EndpointConfig: endpoint };
-      // Status 403 means that the container is already connected to the network.
-      await withTaskError(
-        () =>
-          this.#engine.request({
-            method: "POST",
-            path: `/networks/${encodeURIComponent(name)}/connect`,
-            body,
-            signal,
-          }),
-        { ignoredStatuses: [403] },
-      );
+    const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
+    const pullError = await this.#images.pullFor(task, pull, signal);
+    try {
+      await this.#create(work, await this.#withUser(spec), signal);
+    } catch (error) {
+      if (pullError === undefined || !isStatus(error, 404)) throw error;
+      throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, {
+        cause: pullError,
+        reason: "image-pull-failed",
+      });
     }
   }
 
   async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
     using changes = this.#watch.subscribe(work.task.id);
-    const path = `/containers/${taskName(work.task)}`;
-    let state = this.#fresh.delete(work.task.id)
-      ? undefined
-      : await this.#inspect(work.task, signal);
+    const name = getDockerName(work);
+    let state = this.#fresh.delete(name) ? undefined : await this.#inspect(work, signal);
     if (state === undefined || !state.started) {
-      await this.#writePayloads(work);
-      await withTaskError(
-        () =>
-          this.#sandboxes.pauseDuring(
-            this.#engine.request({ method: "POST", path: `${path}/start`, signal }),
-          ),
-        { prefix: START_FAILED },
-      );
-      state = await this.#inspect(work.task, signal);
+      const expansion = expandTemplates(work, await this.#options.node());
+      await this.#writePayloads(work, expansion);
+      const call = { method: "POST", path: `/containers/${name}/start`, signal };
+      const start = () => this.#pool.pauseDuring(this.#engine.request(call));
+      await withTaskError(() => this.#mounts.start(work, expansion.spec, start), {
+        prefix: START_FAILED,
+      });
+      state = await this.#inspect(work, signal);
     }
     while (state.running && state.health === "starting") {
       await changes.next(signal);
-      state = await this.#inspect(work.task, signal);
+      state = await this.#inspect(work, signal);
     }
     if (!state.running || state.health === "unhealthy") return undefined;
-    return state.sandbox === undefined
-      ? state.facts
-      : {
-          ...state.facts,
-          address: (await this.#sandboxes.inspect(state.sandbox))?.facts.address ?? "",
-        };
+    if (state.sandbox === undefined || work.run !== undefined) return state.info;
+    const sandbox = await this.#pool.inspect(state.sandbox);
+    return { ...state.info, address: sandbox?.info.address ?? "" };
   }
 
-  async ended({ task }: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
-    using changes = this.#watch.subscribe(task.id);
+  async ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
+    using changes = this.#watch.subscribe(work.task.id);
     let error = "";
     for (;;) {
-      const state = await this.#inspect(task, signal).catch((error: unknown) =>
-        inspectRemoved(error, task, changes),
+      const state = await this.#inspect(work, signal).catch((error: unknown) =>
+        // The events of a supervised task do not tell its containers apart.
+        inspectRemoved(error, work.task, work.run === undefined ? changes.exitCode : undefined),
       );
       if (!state.running) {
-        this.#sandboxes.release(task.id);
-        await this.#options.files.remove(task.id);
-        return { facts: state.facts, fault: error || state.error };
+        await this.#release(work);
+        return { info: state.info, error: error || state.error };
       }
       if (state.health === "unhealthy") {
         error = "dockerexec: unhealthy container";
-        await this.#stopContainer(task);
+        await this.#stopContainer(getDockerName(work), getContainerSpec(work));
       } else if (
         state.sandbox !== undefined &&
-        (await this.#sandboxes.inspect(state.sandbox))?.running !== true
+        (await this.#pool.inspect(state.sandbox))?.running !== true
       ) {
         error = "the sandbox that held its network has ended";
-        await this.#stopContainer(task);
+        await this.#stopContainer(getDockerName(work), getContainerSpec(work));
       } else await changes.next(signal);
     }
   }
 
-  async stop({ task }: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
+  async stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
     try {
-      await this.#stopContainer(task);
-      await this.#options.files.remove(task.id);
-      const state = await this.#inspect(task, undefined);
-      this.#sandboxes.release(task.id);
-      return state.started ? state.facts : undefined;
+      await this.#stopContainer(getDockerName(work), getContainerSpec(work));
+      const state = await this.#inspect(work, undefined);
+      await this.#release(work);
+      return state.started ? state.info : undefined;
     } catch (error) {
       if (isStatus(error, 404)) return undefined;
       throw error;
     }
   }
 
+  exec(
+    work: RunAssignment,
+    command: readonly string[],
+    limits: ActionLimits,
+  ): Promise<string | undefined> {
+    return this.#commands.run(getDockerName(work), command, limits);
+  }
+
   logs(
     task: TaskRow,
-    options: TaskLogOptions,
+    options: RunLogOptions,
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]> {
-    const hasTerminal = task.spec.ContainerSpec?.TTY === true;
     return streamContainerLogs({
       engine: this.#engine,
-      container: taskName(task),
-      hasTerminal,
+      container: getDockerName({ task, run: options.run }),
+      hasTerminal: findContainerSpec(task, options.run?.name).TTY === true,
       logOptions: options,
       signal,
     });
   }
 
+  async removeRun(work: RunAssignment): Promise<void> {
+    this.#fresh.delete(getDockerName(work));
+    await removeContainer(this.#engine, getDockerName(work));
+  }
+
   async remove(taskId: string): Promise<void> {
-    this.#fresh.delete(taskId);
-    for (const { id, sandbox, isRunning } of await this.#watch.list(taskId)) {
+    // The list is newest first, so a sandbox is removed after the containers that joined it.
+    const containers = await this.#watch.list(taskId);
+    for (const { id, name, sandbox, isRunning } of containers) {
+      this.#fresh.delete(name);
       // Stop a leftover container with Docker's default grace period. If that fails, the forced
       // removal below kills it.
       if (isRunning) await this.#engine.call({ method: "POST", path: `/containers/${id}/stop` });
-      if (sandbox !== undefined) this.#sandboxes.adopt(taskId, sandbox);
-      // Already removed, or being removed.
-      await withTaskError(
-        () => this.#engine.request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }),
-        { ignoredStatuses: [404, 409] },
-      );
+      if (sandbox !== undefined) this.#pool.adopt(taskId, sandbox);
+      await removeContainer(this.#engine, id);
+      if (this.#options.files.fixedOwner !== undefined)
+        await removePayloadWriter(this.#engine, name);
     }
-    if (this.#options.files.fixedOwner !== undefined)
-      await removePayloadWriter(this.#engine, taskId);
-    this.#sandboxes.release(taskId);
+    await this.#volumes.removeScratch(taskId);
+    this.#pool.release(taskId);
     await this.#options.files.remove(taskId);
+  }
+
+  removeVolume(volume: VolumeRow): Promise<void> {
+    return this.#volumes.removePersistent(volume);
   }
 
   /** Removes all sandboxes. Called after the tasks are removed when the node leaves its cluster. */
   async removeSandboxes(): Promise<void> {
-    await this.#sandboxes.removeAll();
+    await this.#pool.removeAll();
   }
 
   async listTaskIds(): Promise<readonly string[]> {
-    return (await this.#watch.list()).map(({ taskId }) => taskId);
+    const withContainers = (await this.#watch.list()).map(({ taskId }) => taskId);
+    return [...new Set([...withContainers, ...(await this.#volumes.listTaskIds())])];
   }
 
   async reconcile(ended: readonly TaskRow[]): Promise<void> {
     await this.#options.formerNodes.removeContainers();
+    await this.#mounts.guard.recover();
     const containers = await this.#watch.list();
-    const running = new Set(
-      containers.filter(({ isRunning }) => isRunning).map(({ taskId }) => taskId),
-    );
+    const running = containers.filter(({ isRunning }) => isRunning);
+    const allRunning = new Set(running.map(({ taskId }) => taskId));
+    for (const { taskId, isRunning } of containers) if (!isRunning) allRunning.delete(taskId);
     // Re-inspect containers that are not running, in case an exit event was missed.
-    this.#watch.notifyAll(running);
-    const revived = ended.filter(({ id }) => running.has(id));
-    for (const { id } of revived)
-      this.#options.logger.info("Stopping the container of a task that has ended", { task: id });
-    await Promise.all(revived.map((task) => this.#stopContainer(task)));
+    this.#watch.notifyAll(allRunning);
+    const endedById = new Map(ended.map((task) => [task.id, task]));
+    await Promise.all(
+      running.map(async ({ id, taskId }) => {
+        const task = endedById.get(taskId);
+        if (task === undefined) return;
+        this.#options.logger.info("Stopping the container of a task that has ended", {
+          task: taskId,
+        });
+        await this.#stopContainer(id, task.spec.ContainerSpec ?? {});
+      }),
+    );
   }
 
   get lostReason(): string | undefined {
@@ -250,71 +284,75 @@ export class EngineDriver implements TaskDriver {
     await this.#networks.keepOnly(ids);
   }
 
-  /**
-   * Creates the container. `pullError` is the error from the image pull, reported if the image is
-   * missing.
-   */
-  async #create(
-    task: TaskRow,
-    {
-      body,
-      pullError,
+  async #create(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
+    const attachments = work.run === undefined ? await this.#attach(work, spec) : undefined;
+    await this.sandboxes.holdVolumes(work, spec, signal);
+    const mounts = await this.#mounts.prepare(work, spec);
+    const name = getDockerName(work);
+    const isNew = await createContainer(this.#engine, {
+      name,
+      body: buildContainerConfig(work, { spec, mounts, attachments }),
+      platform: spec.Platform,
+      endpoints: attachments?.endpoints ?? [],
       signal,
-    }: {
-      readonly body: ReturnType<typeof buildContainerConfig>;
-      readonly pullError: Error | undefined;
-      readonly signal: AbortSignal;
-    },
-  ): Promise<void> {
-    const call = {
-      method: "POST",
-      path: `/containers/create?name=${encodeURIComponent(taskName(task))}`,
-      body,
-      signal,
-    };
-    try {
-      // Status 409 means that an earlier attempt already created the container.
-      const created = await withTaskError(() => this.#engine.request(call), {
-        ignoredStatuses: [409],
-      });
-      if (created !== undefined) this.#fresh.add(task.id);
-    } catch (error) {
-      if (pullError === undefined || !isStatus(error, 404)) throw error;
-      throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, {
-        cause: pullError,
-      });
-    }
+    });
+    if (isNew) this.#fresh.add(name);
   }
 
-  async #stopContainer(task: TaskRow): Promise<void> {
-    const grace = task.spec.ContainerSpec?.StopGracePeriod;
+  /** Returns the network of a task that is a single container: a spare sandbox, or its own. */
+  async #attach(work: TaskAssignment, spec: ContainerSpec): Promise<ContainerNetworkConfig> {
+    const { task } = work;
+    const sandbox = canUseSandbox(task, spec) ? await this.#pool.take(task.id) : undefined;
+    return {
+      ...(await this.#networks.attach(work)),
+      ...(sandbox !== undefined && { mode: `container:${sandbox}` }),
+    };
+  }
+
+  /** Completes the user from the image where necessary, and enforces `RunAsNonRoot`. */
+  async #withUser(spec: ContainerSpec): Promise<ContainerSpec> {
+    const path = `/images/${encodeURIComponent(spec.Image ?? "")}/json`;
+    const image = needsImageUser(spec)
+      ? await withTaskError(() => this.#engine.object({ method: "GET", path }))
+      : undefined;
+    const user = resolveUser(spec, String(getObjectField(image ?? {}, "Config")["User"] ?? ""));
+    return user === "" ? spec : { ...spec, User: user };
+  }
+
+  /** Releases what an exited container held. A supervised task's sandbox holds the rest. */
+  async #release(work: TaskAssignment): Promise<void> {
+    if (work.run !== undefined) return this.#commands.forget(getDockerName(work));
+    this.#pool.release(work.task.id);
+    await this.#options.files.remove(work.task.id);
+  }
+
+  async #stopContainer(
+    container: string,
+    { StopGracePeriod: grace }: ContainerSpec,
+  ): Promise<void> {
     const graceMs = grace === undefined ? STOP_GRACE_MS : grace / 1e6;
     await this.#engine.request({
       method: "POST",
-      path: `/containers/${taskName(task)}/stop?t=${Math.ceil(graceMs / 1000)}`,
+      path: `/containers/${container}/stop?t=${Math.ceil(graceMs / 1000)}`,
       timeoutMs: graceMs + CONTAINER_STOP_TIMEOUT_MARGIN_MS,
     });
   }
 
-  async #inspect(task: TaskRow, signal: AbortSignal | undefined): Promise<ContainerState> {
-    const state = parseContainerState(
-      await this.#engine.object({
-        method: "GET",
-        path: `/containers/${taskName(task)}/json`,
-        signal,
-      }),
-    );
-    if (state.sandbox !== undefined) this.#sandboxes.adopt(task.id, state.sandbox);
+  async #inspect(work: TaskAssignment, signal: AbortSignal | undefined): Promise<ContainerState> {
+    const path = `/containers/${getDockerName(work)}/json`;
+    const state = parseContainerState(await this.#engine.object({ method: "GET", path, signal }));
+    if (state.sandbox !== undefined && work.run === undefined)
+      this.#pool.adopt(work.task.id, state.sandbox);
     return state;
   }
 
-  async #writePayloads(work: TaskAssignment): Promise<void> {
-    const expansion = expandTaskSpec(work.task, await this.#options.node());
+  async #writePayloads(work: TaskAssignment, expansion: ExpandedSpec): Promise<void> {
     try {
       const payloads = await this.#options.files.write(work, expansion, ({ file }) => file);
       const directory = await this.#options.files.getDirectory(work.task.id);
+      const container = getDockerName(work);
       if (payloads.length > 0)
-        await writePayloadsViaDocker(this.#engine, { task: work.task, directory, payloads });
+        await writePayloadsViaDocker(this.#engine, { container, directory, payloads });
     } catch (error) {
       if (isTransient(error)) throw error;
       throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
@@ -325,39 +363,14 @@ export class EngineDriver implements TaskDriver {
 const START_FAILED = "starting container failed: ";
 
 /**
- * Converts a Docker API error to a `TaskError` with the engine's message. Statuses in `but` are
- * ignored.
- */
-async function withTaskError<T>(
-  run: () => Promise<T>,
-  {
-    ignoredStatuses = [],
-    prefix = "",
-  }: { readonly ignoredStatuses?: readonly number[]; readonly prefix?: string },
-): Promise<T | undefined> {
-  try {
-    return await run();
-  } catch (error) {
-    if (!(error instanceof DockerApiError) || error.status === 503) throw error;
-    if (ignoredStatuses.includes(error.status)) return undefined;
-    throw new TaskError(prefix + error.message, { cause: error });
-  }
-}
-
-function isStatus(error: unknown, status: number): boolean {
-  const fault = error instanceof TaskError ? error.cause : error;
-  return fault instanceof DockerApiError && fault.status === status;
-}
-
-/**
  * Returns the state of a container that was removed externally, using the exit code from its event
  * or else assuming that it was killed.
  */
 function inspectRemoved(
   error: unknown,
   { status }: TaskRow,
-  { exitCode }: ContainerSubscription,
-): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "facts"> {
+  exitCode: number | undefined,
+): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "info"> {
   if (!isStatus(error, 404)) throw error;
   const info = {
     containerId: status.containerId,
@@ -367,14 +380,5 @@ function inspectRemoved(
     address: "",
     hasHealthCheck: false,
   };
-  return { running: false, health: "none", error: "", sandbox: undefined, facts: info };
-}
-
-/**
- * Resolves a secret's or config's mount path. As in Docker, relative secret paths are under
- * `/run/secrets` and relative config paths under `/`.
- */
-function resolveTargetPath({ kind, target }: TaskPayload): string {
-  if (target.startsWith("/")) return target;
-  return kind === "secret" ? `/run/secrets/${target}` : `/${target}`;
+  return { running: false, health: "none", error: "", sandbox: undefined, info };
 }

@@ -5,14 +5,22 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { TaskRow } from "../../../model/index.ts";
-import { isTransient } from "../errors.ts";
+import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
+import { isTransient, TaskError } from "../errors.ts";
 import { PULL_TIMEOUT_MS, REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
+import { getObjectField } from "./container-state.ts";
+import { getRegistryHost } from "./registry-auth.ts";
 
 export interface ImagePullerOptions {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+export interface PullRequest extends Pick<ContainerSpec, "PullPolicy" | "Platform"> {
+  readonly image: string;
+  /** The value of `X-Registry-Auth`, or empty. */
+  readonly auth: string;
 }
 
 interface Pull {
@@ -41,27 +49,43 @@ export class ImagePuller {
   }
 
   /**
-   * Pulls an image unless it is pinned by a digest that the engine has. Falls back to the local
-   * image if the pull fails or the registry does not respond. Returns the pull's error if there is
-   * no local image either. Rejects on transient errors and when the signal is aborted.
+   * Pulls an image according to its policy. Without one, pulls it unless the engine has its
+   * digest, and falls back to the local image if the pull fails or the registry does not respond.
+   * Returns the pull's error if there is no local image either. Rejects with `TaskError` if the
+   * policy cannot be met, and also on transient errors and when the signal is aborted.
    */
-  async pullFor(task: TaskRow, image: string, signal: AbortSignal): Promise<Error | undefined> {
+  async pullFor(
+    task: TaskRow,
+    request: PullRequest,
+    signal: AbortSignal,
+  ): Promise<Error | undefined> {
+    const { image, PullPolicy: policy, Platform: platform } = request;
     const { engine, logger } = this.#options;
     const inspected = await engine.call({
       method: "GET",
       path: `/images/${encodeURIComponent(image)}/json`,
       signal,
     });
-    const isLocal = inspected.status === 200;
-    if (isLocal && isPinned(image)) return undefined;
-    const pull = this.#startPull(task, image);
+    const isLocal = inspected.status === 200 && (!platform || isFor(inspected.body, platform));
+    if (isLocal && (isPinned(image) || policy === "missing" || policy === "never"))
+      return undefined;
+    if (policy === "never")
+      throw new TaskError(`image ${image} is not present, and its pull policy is never`, {
+        reason: "image-missing",
+      });
+    const canFallBack = isLocal && policy === undefined;
+    const pull = this.#startPull(task, request);
     const error = await unlessAborted(
-      isLocal ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result,
+      canFallBack ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result,
       signal,
     );
     if (error === undefined) return undefined;
     // A status code comes from the registry; any other transient error comes from the engine.
     if (isTransient(error) && !(isLocal && error instanceof DockerApiError)) throw error;
+    if (inspected.status === 200 && !canFallBack)
+      throw new TaskError(`cannot pull image ${image}: ${error.message}`, {
+        reason: "image-pull-failed",
+      });
     logger.warn(isLocal ? "Cannot pull an image; using the local copy" : "Cannot pull an image", {
       image,
       error: error.message,
@@ -87,9 +111,10 @@ export class ImagePuller {
     return timedOut;
   }
 
-  #startPull({ serviceId, specIndex, spec }: TaskRow, image: string): Pull {
+  #startPull({ serviceId, specIndex }: TaskRow, request: PullRequest): Pull {
+    const { image, Platform = "" } = request;
     // A newer version of the service must not share a pull that began before its image was pushed.
-    const key = `${serviceId} ${specIndex} ${image}`;
+    const key = `${serviceId} ${specIndex} ${image} ${Platform}`;
     const shared = this.#pulls.get(key);
     if (shared !== undefined) return shared;
     const onResponse = (status: number): void => {
@@ -97,11 +122,7 @@ export class ImagePuller {
       pull.hasStarted = true;
       this.#unresponsiveUntil.delete(getRegistryHost(image));
     };
-    const result = this.#pull(
-      image,
-      spec.ContainerSpec?.PullOptions?.RegistryAuth ?? "",
-      onResponse,
-    )
+    const result = this.#pull(request, onResponse)
       .then(
         () => undefined,
         (error: unknown) => {
@@ -115,10 +136,13 @@ export class ImagePuller {
     return pull;
   }
 
-  /** `auth` is the value of `X-Registry-Auth`, or empty. Rejects with the registry's error. */
-  async #pull(image: string, auth: string, onResponse: (status: number) => void): Promise<void> {
+  /** Rejects with the registry's error. */
+  async #pull(
+    { image, auth, Platform: platform }: PullRequest,
+    onResponse: (status: number) => void,
+  ): Promise<void> {
     const { name, tag } = splitImageReference(image);
-    const query = new URLSearchParams({ fromImage: name, tag });
+    const query = new URLSearchParams({ fromImage: name, tag, ...(platform && { platform }) });
     const headers = auth === "" ? {} : { "X-Registry-Auth": padBase64(auth) };
     const response = await this.#options.engine.request({
       method: "POST",
@@ -131,23 +155,29 @@ export class ImagePuller {
     // body.
     for (const line of response.body.toString("utf8").trim().split("\n").slice(-2)) {
       const message = line === "" ? undefined : parseJson(line);
-      if (isJsonObject(message) && typeof message["error"] === "string")
-        throw new DockerApiError(500, message["error"]);
+      if (!isJsonObject(message)) continue;
+      const error = getObjectField(message, "errorDetail")["message"] ?? message["error"];
+      if (typeof error === "string") throw new DockerApiError(500, error);
     }
   }
+}
+
+/** Reports whether an inspected image is for a platform such as `linux/arm/v7`. */
+function isFor(inspected: Buffer, platform: string): boolean {
+  const image = parseJson(inspected.toString("utf8"));
+  const { Os, Architecture, Variant } = isJsonObject(image) ? image : {};
+  const [os, architecture = Architecture, variant] = platform.toLowerCase().split("/");
+  const aliases: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
+  return (
+    os === Os &&
+    (aliases[String(architecture)] ?? architecture) === Architecture &&
+    (variant === undefined || Variant === undefined || variant === Variant)
+  );
 }
 
 /** Reports whether a reference is a digest or an image ID, whose content cannot change. */
 function isPinned(image: string): boolean {
   return image.includes("@") || /^(sha256:[0-9a-f]+|[0-9a-f]{64})$/.test(image);
-}
-
-/**
- * Returns an image's registry host. The first path component is a host if it is `localhost` or
- * contains a dot or colon.
- */
-function getRegistryHost(image: string): string {
-  return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? "docker.io";
 }
 
 /** Adds base64 padding, because older engines ignore unpadded credentials. */

@@ -27,6 +27,7 @@ export interface EngineMonitorOptions {
 export interface EngineInfo {
   readonly info: JsonObject;
   readonly plugins: readonly JsonObject[];
+  readonly isPodman: boolean;
 }
 
 export interface EngineOutage {
@@ -127,7 +128,7 @@ export class EngineMonitor {
           throw error;
         }),
     ]);
-    this.#info = { info, plugins: plugins.filter(isJsonObject) };
+    this.#info = { info, plugins: plugins.filter(isJsonObject), isPodman: this.#client.isPodman };
     this.#infoExpiresAt = this.#options.clock.now() + DESCRIPTION_INTERVAL_MS;
   }
 

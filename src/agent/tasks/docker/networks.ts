@@ -52,7 +52,7 @@ interface LocalNetwork {
  */
 export class EngineNetworks {
   readonly #engine: Engine;
-  readonly #shared: SharedNetworks | undefined;
+  readonly #sharedNetworks: SharedNetworks | undefined;
   readonly #logger: Logger;
   /** Docker network names, by cluster network ID. */
   readonly #localNames = new Map<string, string>();
@@ -74,7 +74,7 @@ export class EngineNetworks {
 
   constructor(scope: Scope, { engine, sharedNetworks, logger, clock }: NetworksOptions) {
     this.#engine = engine;
-    this.#shared = sharedNetworks;
+    this.#sharedNetworks = sharedNetworks;
     this.#logger = logger;
     sharedNetworks?.onAttachable((networks) => {
       this.#attachable = new Set(networks.map(({ id }) => id));
@@ -85,6 +85,21 @@ export class EngineNetworks {
       scope.spawn("attachable networks", (signal) =>
         this.#syncAttachable({ logger, clock }, signal),
       );
+  }
+
+  /** Podman has no network plugins, so it uses local bridges like a node without overlays. */
+  get #shared(): SharedNetworks | undefined {
+    return this.#engine.isPodman ? undefined : this.#sharedNetworks;
+  }
+
+  /** Returns the network namespace from which a task's address is reachable, if not the agent's. */
+  getNamespace({ task, assigned }: TaskAssignment, address: string): string | undefined {
+    const { networkId } =
+      task.networks.find(({ addresses }) =>
+        addresses.some((one) => one.startsWith(`${address}/`)),
+      ) ?? {};
+    const network = assigned.networks.find(({ id }) => id === networkId);
+    return network?.spec.Driver === "overlay" ? this.#shared?.namespace : undefined;
   }
 
   /** Creates any missing networks for a task and returns its network configuration. */

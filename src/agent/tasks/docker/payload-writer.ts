@@ -1,13 +1,13 @@
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
-import { type TaskRow, taskName } from "../../../model/index.ts";
 import type { UnownedPayload } from "../payloads.ts";
 
 const MOUNT_POINT = "/.kvorum-files";
 
 interface PayloadWrite {
-  readonly task: TaskRow;
+  /** The name of the container that mounts the files. */
+  readonly container: string;
   /** The task's private directory on the host. */
   readonly directory: string;
   readonly payloads: readonly UnownedPayload[];
@@ -20,12 +20,12 @@ interface PayloadWrite {
  */
 export async function writePayloadsViaDocker(
   engine: Engine,
-  { task, directory, payloads }: PayloadWrite,
+  { container, directory, payloads }: PayloadWrite,
 ): Promise<void> {
-  const name = writerName(task.id);
+  const name = writerName(container);
   const { Image: image = "" } = await engine.object({
     method: "GET",
-    path: `/containers/${taskName(task)}/json`,
+    path: `/containers/${container}/json`,
   });
   const mounts = [{ Type: "bind", Source: directory, Target: MOUNT_POINT }];
   const body = {
@@ -37,7 +37,7 @@ export async function writePayloadsViaDocker(
   for (const { file, mode, uid, gid, bytes } of payloads)
     archive.entry({ name: file, mode, uid, gid }, bytes);
   archive.finalize();
-  await removePayloadWriter(engine, task.id);
+  await removePayloadWriter(engine, container);
   await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
   try {
     const headers = { "Content-Type": "application/x-tar" };
@@ -48,22 +48,22 @@ export async function writePayloadsViaDocker(
       body: await buffer(archive),
     });
   } finally {
-    await removePayloadWriter(engine, task.id);
+    await removePayloadWriter(engine, container);
   }
 }
 
 /** Removes the temporary container that `writePayloadsViaDocker` creates, if it exists. */
-export async function removePayloadWriter(engine: Engine, taskId: string): Promise<void> {
+export async function removePayloadWriter(engine: Engine, container: string): Promise<void> {
   try {
     await engine.request({
       method: "DELETE",
-      path: `/containers/${writerName(taskId)}?force=1&v=1`,
+      path: `/containers/${writerName(container)}?force=1&v=1`,
     });
   } catch (error) {
     if (!(error instanceof DockerApiError && error.status === 404)) throw error;
   }
 }
 
-function writerName(taskId: string): string {
-  return `kvorum-files-${taskId}`;
+function writerName(container: string): string {
+  return `kvorum-files-${container}`;
 }

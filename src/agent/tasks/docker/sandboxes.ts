@@ -32,13 +32,14 @@ const IMAGE = { repo: "kvorum-sandbox", tag: "1" } as const;
  * Returns whether a task can use a sandbox, which requires that it has no custom network settings.
  */
 export function canUseSandbox(
-  { networks, ports }: TaskRow,
+  { networks, ports, spec }: TaskRow,
   { Hostname = "", Hosts = [], DNSConfig = {}, Sysctls = {} }: ContainerSpec,
 ): boolean {
   return [
     networks,
     ports,
     Hostname,
+    spec.Domain ?? "",
     Hosts,
     Object.values(DNSConfig).flat(),
     Object.keys(Sysctls),
@@ -62,6 +63,7 @@ export class SandboxPool {
   /** Pool maintenance is deferred until this time, so that it does not slow down tasks. */
   #busyUntil = 0;
   #starting = 0;
+  #imageCheck: Promise<void> | undefined;
 
   constructor(scope: Scope, options: SandboxOptions) {
     this.#options = options;
@@ -196,21 +198,23 @@ export class SandboxPool {
     return true;
   }
 
-  async #create(): Promise<string> {
-    const { engine, nodeId } = this.#options;
-    if (
-      (await engine.call({ method: "GET", path: `/images/${IMAGE.repo}:${IMAGE.tag}/json` }))
-        .status === 404
-    )
-      await this.#importImage();
-    const body = {
+  /** Returns the settings that all sandboxes share, and imports their image if it is missing. */
+  async prepareConfig(): Promise<JsonObject> {
+    this.#imageCheck ??= this.#ensureImage().finally(() => (this.#imageCheck = undefined));
+    await this.#imageCheck;
+    return {
       Image: `${IMAGE.repo}:${IMAGE.tag}`,
       Cmd: ["/pause"],
       User: "65534:65534",
       StopSignal: "SIGKILL",
-      Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_SANDBOX]: "" },
+      Labels: { [LABEL_NODE_ID]: this.#options.nodeId, [LABEL_SANDBOX]: "" },
       HostConfig: { CapDrop: ["ALL"], Init: false, LogConfig: { Type: "none" } },
     };
+  }
+
+  async #create(): Promise<string> {
+    const { engine } = this.#options;
+    const body = await this.prepareConfig();
     const id = getContainerId(
       await engine.object({ method: "POST", path: "/containers/create", body }),
     );
@@ -220,8 +224,10 @@ export class SandboxPool {
     return id;
   }
 
-  async #importImage(): Promise<void> {
+  async #ensureImage(): Promise<void> {
     const { engine } = this.#options;
+    const path = `/images/${IMAGE.repo}:${IMAGE.tag}/json`;
+    if ((await engine.call({ method: "GET", path })).status !== 404) return;
     const architecture = String(
       (await engine.object({ method: "GET", path: "/info" }))["Architecture"],
     );

@@ -17,6 +17,7 @@ export interface WatchOptions {
 
 export interface TaskContainer {
   readonly id: string;
+  readonly name: string;
   readonly taskId: string;
   readonly isRunning: boolean;
   readonly sandbox: string | undefined;
@@ -86,6 +87,7 @@ export class ContainerWatch {
       return [
         {
           id: String(container["Id"]),
+          name: String(container["Names"]).slice(1),
           taskId: owner,
           isRunning: container["State"] === "running",
           sandbox: getSandboxId(container),

@@ -24,19 +24,23 @@ export interface EnvironmentOptions {
   /** The agent's environment. */
   readonly own: Readonly<Record<string, string | undefined>>;
   readonly ports: readonly PortConfig[];
+  /** The port that becomes `PORT`. */
+  readonly mainPort: PortConfig | undefined;
   /** The account to run as, or `undefined` for the agent's user. */
   readonly user: Account | undefined;
   /** The directory of the task's secrets and configs, if it has any. */
   readonly files: string | undefined;
 }
 
-/** Builds the environment of a task's process. Variables from the spec take precedence. */
-export function buildProcessEnvironment(
-  task: TaskRow,
-  { spec }: ExpandedSpec,
-  { own, ports, user, files }: EnvironmentOptions,
-): Readonly<Record<string, string>> {
-  const env: Record<string, string> = Object.create(null); // `__proto__` is a valid name.
+/** Returns the variables that a process gets unless its spec overrides them. */
+export function buildDefaultEnvironment({
+  own,
+  ports,
+  mainPort,
+  user,
+  files,
+}: EnvironmentOptions): Readonly<Record<string, string>> {
+  const env: Record<string, string> = {};
   for (const name of INHERITED_VARIABLES) {
     const value = own[name];
     if (value !== undefined) env[name] = value;
@@ -44,18 +48,29 @@ export function buildProcessEnvironment(
   if (user !== undefined)
     Object.assign(env, { HOME: user.home, USER: user.name, LOGNAME: user.name, SHELL: "/bin/sh" });
   for (const { TargetPort, PublishedPort } of ports.toReversed()) {
-    env["PORT"] = String(PublishedPort);
     if (TargetPort !== undefined && TargetPort !== PublishedPort)
       env[`PORT_${TargetPort}`] = String(PublishedPort);
   }
-  env["HOSTNAME"] = spec.Hostname || taskName(task);
+  if (mainPort !== undefined) env["PORT"] = String(mainPort.PublishedPort);
   if (files !== undefined)
     Object.assign(env, { SECRETS_DIR: `${files}/secrets`, CONFIGS_DIR: `${files}/configs` });
+  return env;
+}
+
+/** Builds the environment of a task's process. Variables from the spec take precedence. */
+export function buildProcessEnvironment(
+  task: TaskRow,
+  { spec }: ExpandedSpec,
+  { defaults, id }: { readonly defaults: Readonly<Record<string, string>>; readonly id: string },
+): Readonly<Record<string, string>> {
+  // `__proto__` is a valid name.
+  const env: Record<string, string> = Object.assign(Object.create(null), defaults);
+  env["HOSTNAME"] = spec.Hostname || taskName(task);
   for (const line of [...(spec.Env ?? []), ...buildGenericResourceEnv(task)]) {
     const at = line.indexOf("=");
     if (at < 0) delete env[line];
     else env[line.slice(0, at)] = line.slice(at + 1);
   }
-  env["KVORUM_TASK_ID"] = task.id;
+  env["KVORUM_TASK_ID"] = id;
   return env;
 }

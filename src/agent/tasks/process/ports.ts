@@ -1,5 +1,5 @@
 import { type Network, parseAddress, type Random } from "../../../lib/platform/index.ts";
-import type { ContainerSpec, PortConfig, TaskRow } from "../../../model/index.ts";
+import type { ContainerSpec, PortConfig } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import { PROCESS_PORT_FIRST, PROCESS_PORT_LAST } from "../limits.ts";
 
@@ -20,13 +20,20 @@ export class ProcessPorts {
    * first becomes its `PORT`. Ingress ports are forwarded to a port chosen here, the same for TCP
    * and UDP.
    */
-  async take(task: TaskRow, spec: ContainerSpec): Promise<readonly PortConfig[]> {
-    const own = spec.Env?.findLast((line) => line.startsWith("PORT="))?.slice("PORT=".length) ?? "";
+  async take(ports: readonly PortConfig[], spec: ContainerSpec): Promise<readonly PortConfig[]> {
+    if (ports.some(({ PublishMode, HostIp }) => PublishMode === "host" && HostIp))
+      throw new TaskError(
+        "a host-mode port cannot have a host address: the process binds it itself",
+      );
+    const own =
+      spec.EnvSources?.findLast(({ Name }) => Name === "PORT")?.Value ??
+      spec.Env?.findLast((line) => line.startsWith("PORT="))?.slice("PORT=".length) ??
+      "";
     const requested = /^\d{1,5}$/.test(own) ? Number(own) : 0;
-    if (task.ports.length === 0) return [tcp(requested || (await this.#allocateFree()))];
+    if (ports.length === 0) return [tcp(requested || (await this.#allocateFree()))];
     const taken: PortConfig[] = [];
     const chosen = new Map<number, number>();
-    for (const port of task.ports) {
+    for (const port of ports) {
       const { TargetPort = 0, Protocol = "tcp", PublishMode, PublishedPort = 0 } = port;
       if (PublishMode === "host") {
         if (PublishedPort !== 0 && Protocol !== "udp" && !(await this.#isFree(PublishedPort))) {
@@ -43,6 +50,11 @@ export class ProcessPorts {
       }
     }
     return taken;
+  }
+
+  /** Marks ports as allocated that an earlier run of the agent has chosen. */
+  reserve(ports: readonly PortConfig[]): void {
+    for (const { PublishedPort } of ports) this.#allocated.add(PublishedPort ?? 0);
   }
 
   release(ports: readonly PortConfig[]): void {

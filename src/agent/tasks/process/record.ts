@@ -1,13 +1,29 @@
 import type { DetachedProcess, Files } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { PortConfig } from "../../../model/index.ts";
+import type { PortConfig, TaskRow } from "../../../model/index.ts";
+import type { RunId } from "../interfaces.ts";
 
 /** The persisted state of a process, which the agent needs after a restart. */
 export interface ProcessRecord extends DetachedProcess {
   readonly ports: readonly PortConfig[];
   /** Why the agent terminated the process, or empty if it did not. */
   readonly fault: string;
+}
+
+/** Returns the name of a process's directory and cgroup. It starts with the task ID. */
+export function getProcessId({
+  task,
+  run,
+}: {
+  readonly task: TaskRow;
+  readonly run?: RunId | undefined;
+}): string {
+  return run === undefined ? task.id : `${task.id}.${encodeURIComponent(run.name)}.${run.number}`;
+}
+
+export function getTaskIdOf(processId: string): string {
+  return processId.split(".", 1)[0] ?? "";
 }
 
 /** The directory that holds all of a task's local state except its secrets and configs. */

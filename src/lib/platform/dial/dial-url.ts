@@ -51,7 +51,7 @@ function resolveProxy(url: URL): URL | undefined {
   }
 }
 
-function getUrlEndpoint({ hostname, port, protocol }: URL): {
+export function getUrlEndpoint({ hostname, port, protocol }: URL): {
   readonly host: string;
   readonly port: number;
 } {

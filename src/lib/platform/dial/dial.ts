@@ -18,7 +18,11 @@ export async function dial({ host, port }: DialTarget, limits: DialLimits): Prom
  * Connects over TCP and performs a TLS handshake. Loads the TLS module lazily, because most
  * commands talk to a local agent and start faster without it.
  */
-export async function dialSecure(target: TlsDialTarget, limits: DialLimits): Promise<TLSSocket> {
+export async function dialSecure(
+  target: TlsDialTarget,
+  limits: DialLimits,
+  connect = dial,
+): Promise<TLSSocket> {
   const { upgradeToTls: secure } = await import("./secure.ts");
-  return secure(await dial(target, limits), target, limits.signal);
+  return secure(await connect(target, limits), target, limits.signal);
 }

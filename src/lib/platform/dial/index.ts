@@ -2,7 +2,7 @@ export { formatAddress, type HostPort, parseAddress } from "./address.ts";
 export { checkCertificateTrust } from "./certificate-errors.ts";
 export { type ConnectOptions, connectTo } from "./connect.ts";
 export { dial, dialSecure } from "./dial.ts";
-export { dialUrl, type UrlConnection } from "./dial-url.ts";
+export { dialUrl, getUrlEndpoint, type UrlConnection } from "./dial-url.ts";
 export {
   describeDialError,
   describeHandshakeError,

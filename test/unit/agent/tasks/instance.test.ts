@@ -14,7 +14,7 @@ describe("catalog entry of a running task", () => {
         Ports: ports,
         Networks: { app: { IPAddress: "10.0.1.5" } },
       },
-    }).facts;
+    }).info;
 
   it("uses the first host port and lists all ports in the metadata", () => {
     const both = (port: string) => ["0.0.0.0", "::"].map((HostIp) => ({ HostIp, HostPort: port }));

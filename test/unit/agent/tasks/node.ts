@@ -35,6 +35,7 @@ export class TestNode implements AsyncDisposable {
     });
     this.runner = startRunner(this.scope, {
       nodeId: options.nodeId ?? NODE,
+      node: { name: "node-1", address: "192.0.2.1" },
       platform: { ...platform, clock: options.clock ?? platform.clock },
       logger: platform.log.logger.named("runner"),
       port,

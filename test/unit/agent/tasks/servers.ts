@@ -17,7 +17,7 @@ export class FakeServers implements RunnerClient {
   readonly reports: NodeReport[] = [];
   /** The reported states of each task, in order. */
   readonly states = new Map<string, TaskState[]>();
-  assigned: Pick<Assignments, "secrets" | "configs" | "networks"> = {
+  assigned: Pick<Assignments, "secrets" | "configs" | "networks" | "volumes"> = {
     secrets: [],
     configs: [],
     networks: [],
@@ -54,6 +54,12 @@ export class FakeServers implements RunnerClient {
 
   assign(task: TaskRow): void {
     this.tasks.set(task.id, task);
+    this.#change();
+  }
+
+  /** Replaces some of the rows that tasks depend on. */
+  provide(rows: Partial<FakeServers["assigned"]>): void {
+    this.assigned = { ...this.assigned, ...rows };
     this.#change();
   }
 

@@ -1,0 +1,79 @@
+import { type Engine, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { TaskError } from "../errors.ts";
+import type { ActionLimits } from "../interfaces.ts";
+import { HEALTH_OUTPUT_BYTES } from "../limits.ts";
+import { withTaskError } from "./errors.ts";
+
+/** Runs the commands of probes and hooks in containers. */
+export class ContainerCommands {
+  readonly #engine: Engine;
+  /**
+   * Execs that timed out, by container and command. The engine cannot kill an exec, so a command is
+   * not started again while it still runs.
+   */
+  readonly #timedOut = new Map<string, string>();
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** Returns why the command failed, or `undefined`. Rejects if the engine is unavailable. */
+  async run(
+    container: string,
+    command: readonly string[],
+    limits: ActionLimits,
+  ): Promise<string | undefined> {
+    try {
+      return await withTaskError(() => this.#run(container, command, limits));
+    } catch (error) {
+      if (error instanceof TaskError) return error.message;
+      throw error;
+    }
+  }
+
+  /** Drops the state of a container that has exited. */
+  forget(container: string): void {
+    for (const key of this.#timedOut.keys())
+      if (key.startsWith(`${container} `)) this.#timedOut.delete(key);
+  }
+
+  async #run(
+    container: string,
+    command: readonly string[],
+    { timeoutMs, signal }: ActionLimits,
+  ): Promise<string | undefined> {
+    const engine = this.#engine;
+    const key = `${container} ${JSON.stringify(command)}`;
+    const timeoutMessage = `timed out after ${Math.round(timeoutMs) / 1000} s`;
+    const earlier = this.#timedOut.get(key);
+    this.#timedOut.delete(key);
+    if (earlier !== undefined && (await this.#isRunning(earlier))) {
+      this.#timedOut.set(key, earlier);
+      return timeoutMessage;
+    }
+    const { Id: id } = await engine.object({
+      method: "POST",
+      path: `/containers/${container}/exec`,
+      body: { Cmd: command, AttachStdout: true, AttachStderr: true },
+      signal,
+    });
+    const start = { method: "POST", path: `/exec/${id}/start`, body: {}, timeoutMs, signal };
+    const response = await engine.request(start).catch((error: unknown) => {
+      if (!(error instanceof KvorumError && error.code === "timeout")) throw error;
+    });
+    if (response === undefined) {
+      this.#timedOut.set(key, String(id));
+      return timeoutMessage;
+    }
+    const { ExitCode } = await engine.object({ method: "GET", path: `/exec/${id}/json`, signal });
+    if (ExitCode === 0) return undefined;
+    const output = stripFrameHeaders(response.body).subarray(-HEALTH_OUTPUT_BYTES);
+    return output.toString("utf8").trim() || `exit code ${ExitCode}`;
+  }
+
+  async #isRunning(id: string): Promise<boolean> {
+    const inspect = () => this.#engine.object({ method: "GET", path: `/exec/${id}/json` });
+    return (await withTaskError(inspect, { ignoredStatuses: [404] }))?.["Running"] === true;
+  }
+}

@@ -1,0 +1,194 @@
+import type { Engine } from "../../../lib/docker-client/index.ts";
+import { CURRENT_VERSION_LINK, type Files } from "../../../lib/platform/index.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import type { ContainerSpec, Mount, TaskVolume } from "../../../model/index.ts";
+import { TaskError } from "../errors.ts";
+import { getFileVolumePath, normalizeSubpath } from "../file-volumes.ts";
+import type { TaskAssignment } from "../interfaces.ts";
+import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
+import { getObjectField } from "./container-state.ts";
+import { getSandboxName } from "./names.ts";
+import { type BoundSubpath, type PausedList, SubpathGuard } from "./subpath-guard.ts";
+import { VolumeAccess } from "./volume-access.ts";
+import { getVolumeSettings } from "./volumes.ts";
+
+/** The Engine API versions that introduced mount options. Older engines ignore them. */
+const SINCE = {
+  createMountpoint: "1.42",
+  subpath: "1.45",
+} as const;
+
+export interface MountsOptions {
+  readonly engine: Engine;
+  readonly files: TaskFiles;
+  readonly hostFiles: Pick<Files, "size">;
+  readonly pausedList: PausedList;
+}
+
+/** The mount-related fields of `HostConfig`. */
+export interface HostMounts {
+  readonly Mounts: readonly JsonObject[];
+  readonly Binds?: readonly string[];
+}
+
+/** Translates a container's mounts, secrets and configs to mounts that the engine supports. */
+export class ContainerMounts {
+  readonly guard: SubpathGuard;
+  readonly #options: MountsOptions;
+
+  constructor(options: MountsOptions) {
+    this.#options = options;
+    this.guard = new SubpathGuard(options.engine, options.pausedList);
+  }
+
+  /** Returns the volume mounts whose subpath must be checked through a sandbox. */
+  async listEmulated({ Mounts = [] }: ContainerSpec): Promise<readonly Mount[]> {
+    const mounts = Mounts.filter((mount) => mount.Type === "volume" && getSubpath(mount) !== "");
+    return mounts.length === 0 || (await this.#options.engine.supports(SINCE.subpath))
+      ? []
+      : mounts;
+  }
+
+  /** Creates the sources that must exist beforehand. Templates must already be expanded. */
+  async prepare(work: TaskAssignment, spec: ContainerSpec): Promise<HostMounts> {
+    const { engine } = this.#options;
+    const mounts: Mount[] = [];
+    const binds: string[] = [];
+    for (const mount of spec.Mounts ?? []) {
+      if (mount.BindOptions?.CreateMountpoint && !(await engine.supports(SINCE.createMountpoint)))
+        binds.push(formatBind(mount));
+      else mounts.push(await this.#translate(work, mount));
+    }
+    const all = [...mounts, ...(await this.#preparePayloads(work, spec))];
+    return { Mounts: all.map(toJson), ...(binds.length > 0 && { Binds: binds }) };
+  }
+
+  /** Starts a container, after checking the subpaths that the engine cannot check itself. */
+  async start(
+    work: TaskAssignment,
+    spec: ContainerSpec,
+    start: () => Promise<unknown>,
+  ): Promise<void> {
+    const { engine } = this.#options;
+    const volumes = (spec.Mounts ?? []).flatMap((mount) => toVolumeMount(work, mount) ?? []);
+    if (volumes.length === 0 || (await engine.supports(SINCE.subpath))) return void (await start());
+    const emulated = volumes.filter((mount) => getSubpath(mount) !== "");
+    const subpaths = await Promise.all(emulated.map((mount) => this.#locate(mount)));
+    const access = new VolumeAccess(engine, getSandboxName(work.task));
+    await this.guard.run(subpaths, async () => {
+      for (const mount of emulated)
+        await access.checkSubpath(mount.Source ?? "", getSubpath(mount), false);
+      await start();
+    });
+  }
+
+  async #translate(work: TaskAssignment, mount: Mount): Promise<Mount> {
+    const { engine } = this.#options;
+    const volumeMount = toVolumeMount(work, mount);
+    if (volumeMount === undefined)
+      return mount.Type === "task" ? this.#bindFileVolume(work, mount) : mount;
+    const subpath = getSubpath(mount);
+    if (subpath === "") return volumeMount;
+    const isNative = await engine.supports(SINCE.subpath);
+    if (mount.Type === "task" || !isNative) {
+      const access = new VolumeAccess(engine, getSandboxName(work.task));
+      await access.checkSubpath(volumeMount.Source ?? "", subpath, mount.Type === "task");
+    }
+    if (isNative) return volumeMount;
+    const { hostPath, isAlwaysMounted } = await this.#locate(volumeMount);
+    // Only a running sandbox keeps other volumes mounted on the host.
+    if (!isAlwaysMounted && work.run === undefined)
+      throw new TaskError(
+        `a subpath of volume ${mount.Source} needs Engine API ${SINCE.subpath} or later, because the volume has a driver or options`,
+      );
+    return bind(hostPath, mount.Target, mount.ReadOnly === true);
+  }
+
+  async #locate(mount: Mount): Promise<BoundSubpath & { readonly isAlwaysMounted: boolean }> {
+    const { Source: name = "" } = mount;
+    const path = `/volumes/${encodeURIComponent(name)}`;
+    const volume = await this.#options.engine.object({ method: "GET", path });
+    const { Mountpoint, Driver } = volume;
+    if (typeof Mountpoint !== "string" || Mountpoint === "")
+      throw new TaskError(`cannot mount a subpath of volume ${name}: it has no path on the host`);
+    const hasOptions = Object.keys(getObjectField(volume, "Options")).length > 0;
+    return {
+      volume: name,
+      hostPath: `${Mountpoint}/${getSubpath(mount)}`,
+      isAlwaysMounted: Driver === "local" && !hasOptions,
+    };
+  }
+
+  async #bindFileVolume({ task }: TaskAssignment, mount: Mount): Promise<Mount> {
+    const { files, hostFiles } = this.#options;
+    const directory = getFileVolumePath(await files.getDirectory(task.id), mount.Source ?? "");
+    const subpath = getSubpath(mount);
+    if (subpath === "") return bind(directory, mount.Target, true);
+    const source = `${directory}/${CURRENT_VERSION_LINK}/${subpath}`;
+    if ((await hostFiles.size(source)) !== undefined) return bind(source, mount.Target, true);
+    // As in Kubernetes, a subpath that does not exist is an empty directory.
+    return { Type: "tmpfs", Target: mount.Target ?? "", ReadOnly: true };
+  }
+
+  /** Bind mount sources must exist at creation. Their content is written when the container starts. */
+  async #preparePayloads({ task }: TaskAssignment, spec: ContainerSpec): Promise<readonly Mount[]> {
+    const { files } = this.#options;
+    const payloads = listPayloads(spec);
+    if (payloads.length > 0) await files.createDirectory(task.id, { uid: -1, gid: -1 });
+    for (const { file } of payloads) await files.touch(task.id, file);
+    const directory = await files.getDirectory(task.id);
+    return payloads.map((payload) =>
+      bind(`${directory}/${payload.file}`, resolveTargetPath(payload), true),
+    );
+  }
+}
+
+export function toJson(mount: Mount): JsonObject {
+  return JSON.parse(JSON.stringify(mount)) as JsonObject;
+}
+
+/** Returns the mount as a mount of an engine volume, or `undefined` if it is of another kind. */
+function toVolumeMount(work: TaskAssignment, mount: Mount): Mount | undefined {
+  if (mount.Type !== "task") return mount.Type === "volume" ? mount : undefined;
+  const volume = findTaskVolume(work, mount);
+  if (volume.Files !== undefined) return undefined;
+  const subpath = getSubpath(mount);
+  return {
+    Type: "volume",
+    Source: getVolumeSettings(work, volume).Name,
+    Target: mount.Target ?? "",
+    ReadOnly: mount.ReadOnly === true,
+    VolumeOptions: { NoCopy: true, ...(subpath !== "" && { Subpath: subpath }) },
+  };
+}
+
+function findTaskVolume({ task }: TaskAssignment, { Source }: Mount): TaskVolume {
+  const volume = task.spec.Volumes?.find(({ Name }) => Name === Source);
+  if (volume === undefined) throw new TaskError(`the task has no volume ${JSON.stringify(Source)}`);
+  return volume;
+}
+
+function getSubpath({ VolumeOptions }: Mount): string {
+  return normalizeSubpath(VolumeOptions?.Subpath ?? "");
+}
+
+function bind(Source: string, Target: string | undefined, ReadOnly: boolean): Mount {
+  return { Type: "bind", Source, Target: Target ?? "", ReadOnly };
+}
+
+/** Formats an entry of `HostConfig.Binds`, whose source the engine creates if it is missing. */
+function formatBind({ Source = "", Target = "", ReadOnly, BindOptions }: Mount): string {
+  if (!Source.startsWith("/") || `${Source}${Target}`.includes(":") || BindOptions?.NonRecursive)
+    throw new TaskError(`creating ${Source} needs Engine API ${SINCE.createMountpoint} or later`);
+  const options = [ReadOnly === true ? "ro" : "rw", BindOptions?.Propagation || []].flat();
+  return `${Source}:${Target}:${options.join(",")}`;
+}
+
+/**
+ * Resolves a secret's or config's mount path. As in Docker, relative secret paths are under
+ * `/run/secrets` and relative config paths under `/`.
+ */
+function resolveTargetPath({ kind, target }: TaskPayload): string {
+  if (target.startsWith("/")) return target;
+  return kind === "secret" ? `/run/secrets/${target}` : `/${target}`;
+}

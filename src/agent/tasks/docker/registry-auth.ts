@@ -1,0 +1,70 @@
+import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import type { ContainerSpec } from "../../../model/index.ts";
+import { TaskError } from "../errors.ts";
+import type { TaskAssignment } from "../interfaces.ts";
+import { findEntries } from "../task-data.ts";
+
+const DOCKER_HUB = "docker.io";
+
+/**
+ * Returns an image's registry host. The first path component is a host if it is `localhost` or
+ * contains a dot or colon.
+ */
+export function getRegistryHost(image: string): string {
+  return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? DOCKER_HUB;
+}
+
+/**
+ * Returns the value of `X-Registry-Auth` for a container's image, or an empty string. The most
+ * specific entry of its pull secrets applies. A missing secret is skipped, since the image may be
+ * public.
+ */
+export function findRegistryAuth(work: TaskAssignment, spec: ContainerSpec): string {
+  const { Image: image = "", PullSecrets = [] } = spec;
+  const host = getRegistryHost(image);
+  const location = normalizeLocation(image.startsWith(`${host}/`) ? image : `${host}/${image}`);
+  const [best] = PullSecrets.flatMap((secret) =>
+    Object.values(findEntries(work, secret) ?? {}).flatMap((file) => parseAuths(file, secret.Name)),
+  )
+    .filter(([prefix]) => isWithin(location, prefix))
+    .sort(([one], [other]) => other.length - one.length);
+  if (best === undefined)
+    return (spec.PullOptions ?? work.task.spec.ContainerSpec?.PullOptions)?.RegistryAuth ?? "";
+  const [, { auth, ...fields }] = best;
+  const [username, password] = Buffer.from(String(auth ?? ""), "base64")
+    .toString("utf8")
+    .split(/:(.*)/s);
+  const credentials = { ...fields, ...(username && { username, password }), serveraddress: host };
+  return Buffer.from(JSON.stringify(credentials)).toString("base64url");
+}
+
+/** Parses a base64-encoded `config.json`, or the older `.dockercfg`, which lacks `auths`. */
+function parseAuths(base64: string, name: string): readonly (readonly [string, JsonObject])[] {
+  try {
+    const file = parseJson(Buffer.from(base64, "base64").toString("utf8").trim());
+    const auths = isJsonObject(file) ? (file["auths"] ?? file) : undefined;
+    return Object.entries(isJsonObject(auths) ? auths : {}).flatMap(([location, entry]) =>
+      isJsonObject(entry) ? [[normalizeLocation(location), entry] as const] : [],
+    );
+  } catch {
+    // The parser's message may quote the secret.
+    throw new TaskError(`the pull secret ${JSON.stringify(name)} is not valid JSON`);
+  }
+}
+
+function normalizeLocation(location: string): string {
+  return location
+    .toLowerCase()
+    .replace(/^https?:\/\//, "")
+    .replace(/^([^/]+)\/v[12]\/?$/, "$1")
+    .replace(/\/$/, "")
+    .replace(/^(index|registry-1)\.docker\.io(?=\/|$)/, DOCKER_HUB);
+}
+
+/** Reports whether an image is in a registry or under a path. `*.` matches one label of a host. */
+function isWithin(image: string, prefix: string): boolean {
+  const location = prefix.startsWith("*.") ? image.replace(/^[^./]+/, "*") : image;
+  const boundary = prefix.includes("/") ? /^([/:@]|$)/ : /^\//;
+  return location.startsWith(prefix) && boundary.test(location.slice(prefix.length));
+}

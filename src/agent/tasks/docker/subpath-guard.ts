@@ -1,0 +1,110 @@
+import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { Files } from "../../../lib/platform/index.ts";
+import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { LABEL_SANDBOX } from "../labels.ts";
+import { getObjectField } from "./container-state.ts";
+import { withTaskError } from "./errors.ts";
+
+/** A subpath that is bind-mounted from a volume's directory on the host. */
+export interface BoundSubpath {
+  readonly volume: string;
+  readonly hostPath: string;
+}
+
+export interface PausedList {
+  readonly files: Pick<Files, "read" | "replace" | "remove">;
+  /** A file with the IDs of the paused containers, so that a crash does not leave them paused. */
+  readonly path: string;
+}
+
+/**
+ * Keeps subpaths from changing between their check and the start of the container, on engines that
+ * cannot mount subpaths themselves. Another container could otherwise replace a directory with a
+ * symbolic link, which the engine would follow on the host.
+ */
+export class SubpathGuard {
+  readonly #engine: Engine;
+  readonly #list: PausedList;
+  readonly #unguardedStarts = new Set<Promise<unknown>>();
+  #guardedStart: Promise<unknown> = Promise.resolve();
+  /** Initially true, since the previous agent may have crashed during a start. */
+  #mayHavePaused = true;
+
+  constructor(engine: Engine, list: PausedList) {
+    this.#engine = engine;
+    this.#list = list;
+  }
+
+  /**
+   * Runs `start` while the containers that can modify the subpaths are paused and no other task
+   * container starts. Starts without subpaths run concurrently.
+   */
+  async run(subpaths: readonly BoundSubpath[], start: () => Promise<unknown>): Promise<void> {
+    if (subpaths.length > 0) return this.#runExclusively(() => this.#whilePaused(subpaths, start));
+    const started = Promise.allSettled([this.#guardedStart]).then(start);
+    this.#unguardedStarts.add(started);
+    await started.finally(() => this.#unguardedStarts.delete(started));
+  }
+
+  /** Resumes the containers that a crash or an engine outage left paused. */
+  async recover(): Promise<void> {
+    if (!this.#mayHavePaused) return;
+    const resumed = Promise.allSettled([this.#guardedStart]).then(() => this.#resume());
+    this.#guardedStart = resumed;
+    await resumed;
+  }
+
+  #runExclusively(operation: () => Promise<void>): Promise<void> {
+    const done = Promise.allSettled([this.#guardedStart, ...this.#unguardedStarts]).then(operation);
+    this.#guardedStart = done;
+    return done;
+  }
+
+  async #whilePaused(
+    subpaths: readonly BoundSubpath[],
+    start: () => Promise<unknown>,
+  ): Promise<void> {
+    await this.#resume();
+    const running = await this.#engine.list({ method: "GET", path: "/containers/json" });
+    const writers = running
+      .filter(isJsonObject)
+      .filter((container) => container["State"] === "running" && canModify(container, subpaths))
+      .map(({ Id }) => String(Id));
+    try {
+      this.#mayHavePaused = writers.length > 0;
+      if (this.#mayHavePaused)
+        await this.#list.files.replace(this.#list.path, Buffer.from(writers.join(" ")));
+      for (const id of writers) {
+        const pause = () =>
+          this.#engine.request({ method: "POST", path: `/containers/${id}/pause` });
+        // The container has exited meanwhile.
+        await withTaskError(pause, { ignoredStatuses: [404, 409] });
+      }
+      await start();
+    } finally {
+      await this.#resume();
+    }
+  }
+
+  async #resume(): Promise<void> {
+    if (!this.#mayHavePaused) return;
+    const { files, path } = this.#list;
+    for (const id of (await files.read(path))?.toString().split(" ") ?? [])
+      await this.#engine.call({ method: "POST", path: `/containers/${id}/unpause` });
+    await files.remove(path);
+    this.#mayHavePaused = false;
+  }
+}
+
+/** Reports whether a listed container can write to a directory above one of the subpaths. */
+function canModify(container: JsonObject, subpaths: readonly BoundSubpath[]): boolean {
+  const { Mounts } = container;
+  if (!isJsonArray(Mounts) || LABEL_SANDBOX in getObjectField(container, "Labels")) return false;
+  return Mounts.filter(isJsonObject).some(({ RW, Name, Source }) =>
+    subpaths.some(({ volume, hostPath }) => {
+      // A container that mounts a parent of the volume already has access to the host.
+      const isInside = typeof Source === "string" && Source.includes(`/${volume}/`);
+      return RW === true && (Name === volume || (isInside && hostPath.startsWith(`${Source}/`)));
+    }),
+  );
+}

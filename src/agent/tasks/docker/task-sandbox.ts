@@ -1,0 +1,125 @@
+import type { Engine } from "../../../lib/docker-client/index.ts";
+import {
+  type ContainerSpec,
+  listContainers,
+  type Mount,
+  type NodeDescription,
+} from "../../../model/index.ts";
+import { TaskError } from "../errors.ts";
+import { expandTemplates } from "../expand-spec.ts";
+import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.ts";
+import type { TaskFiles } from "../payloads.ts";
+import { buildTaskSandboxConfig } from "./container.ts";
+import { withTaskError } from "./errors.ts";
+import { type ContainerMounts, toJson } from "./mounts.ts";
+import { getSandboxName } from "./names.ts";
+import type { ContainerNetworkConfig, EngineNetworks } from "./networks.ts";
+import { createContainer, removeContainer } from "./operations.ts";
+import type { SandboxPool } from "./sandboxes.ts";
+import { VOLUMES_DIRECTORY, VolumeAccess } from "./volume-access.ts";
+import type { EngineVolumes } from "./volumes.ts";
+
+export interface TaskSandboxOptions {
+  readonly engine: Engine;
+  readonly pool: SandboxPool;
+  readonly networks: EngineNetworks;
+  readonly volumes: EngineVolumes;
+  readonly mounts: ContainerMounts;
+  readonly files: TaskFiles;
+  node(): Promise<NodeDescription>;
+  /** Resolves once no container of an earlier node ID holds ports, addresses or volumes. */
+  removeLeftovers(): Promise<void>;
+}
+
+const NO_NETWORK: ContainerNetworkConfig = { mode: "none", endpoints: [], nameServers: undefined };
+
+/**
+ * Gives a task a sandbox of its own. It is the same idle container as a spare sandbox, but has the
+ * task's labels, networks, ports and volumes.
+ */
+export class TaskSandboxes implements SandboxDriver {
+  readonly #options: TaskSandboxOptions;
+
+  constructor(options: TaskSandboxOptions) {
+    this.#options = options;
+  }
+
+  async find(work: TaskAssignment): Promise<TaskSandbox | undefined> {
+    const state = await this.#options.pool.inspect(getSandboxName(work.task));
+    if (state?.running !== true) return undefined;
+    const { address, ports } = state.info;
+    const own = work.task.networks.flatMap(({ addresses }) => addresses.map(stripPrefixLength));
+    const primary = own.find((candidate) => state.addresses.includes(candidate)) ?? address;
+    const namespace = this.#options.networks.getNamespace(work, primary);
+    return { id: `${state.id} ${state.startedAt}`, address: primary, namespace, ports };
+  }
+
+  async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskSandbox> {
+    const { engine, pool, networks, volumes, removeLeftovers } = this.#options;
+    const name = getSandboxName(work.task);
+    await removeLeftovers();
+    await removeContainer(engine, name);
+    const taskVolumes = await volumes.create(work);
+    await this.#create(work, { taskVolumes, attachments: await networks.attach(work), signal });
+    const start = { method: "POST", path: `/containers/${name}/start`, signal };
+    await withTaskError(() => pool.pauseDuring(engine.request(start)), {
+      prefix: "starting the sandbox failed: ",
+    });
+    const access = new VolumeAccess(engine, name);
+    for (const volume of taskVolumes)
+      await access.setPermissions(volume, work.task.spec.VolumeGroup);
+    const sandbox = await this.find(work);
+    if (sandbox === undefined) throw new TaskError("the sandbox ended right after its start");
+    return sandbox;
+  }
+
+  async stop({ task }: TaskAssignment): Promise<void> {
+    await removeContainer(this.#options.engine, getSandboxName(task));
+    await this.#options.files.remove(task.id);
+  }
+
+  /**
+   * Creates a sandbox that is never started, for a single container whose subpaths the engine
+   * cannot mount. It gives access to their volumes, and keeps the engine from pruning them.
+   */
+  async holdVolumes(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
+    if (work.run === undefined && (await this.#options.mounts.listEmulated(spec)).length > 0)
+      await this.#create(work, { taskVolumes: [], attachments: NO_NETWORK, signal });
+  }
+
+  async #create(
+    work: TaskAssignment,
+    settings: {
+      readonly taskVolumes: readonly string[];
+      readonly attachments: ContainerNetworkConfig;
+      readonly signal: AbortSignal;
+    },
+  ): Promise<void> {
+    const { engine, pool, mounts } = this.#options;
+    const { taskVolumes, attachments, signal } = settings;
+    const { task } = work;
+    const node = await this.#options.node();
+    const specs = listContainers(task.spec).map((spec) => expandTemplates(work, node, spec).spec);
+    const emulated = await Promise.all(specs.map((spec) => mounts.listEmulated(spec)));
+    const held = [...taskVolumes.map((Source) => ({ Source })), ...emulated.flat()].map(
+      toHeldMount,
+    );
+    const body = buildTaskSandboxConfig(task, {
+      base: await pool.prepareConfig(),
+      spec: attachments === NO_NETWORK ? undefined : expandTemplates(work, node).spec,
+      mounts: [...new Map(held.map((mount) => [mount.Source, toJson(mount)])).values()],
+      attachments,
+    });
+    const { endpoints } = attachments;
+    await createContainer(engine, { name: getSandboxName(task), body, endpoints, signal });
+  }
+}
+
+function toHeldMount({ Source = "", VolumeOptions: options }: Mount): Mount {
+  const { Subpath: _subpath, ...VolumeOptions } = options ?? {};
+  return { Type: "volume", Source, Target: `${VOLUMES_DIRECTORY}/${Source}`, VolumeOptions };
+}
+
+function stripPrefixLength(address: string): string {
+  return address.split("/")[0] ?? "";
+}

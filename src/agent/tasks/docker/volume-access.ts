@@ -1,0 +1,107 @@
+import { buffer } from "node:stream/consumers";
+import { extract, pack } from "tar-stream";
+import type { Engine } from "../../../lib/docker-client/index.ts";
+import { isJsonObject } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import { TaskError } from "../errors.ts";
+
+/** The directory under which a sandbox mounts the task's volumes, each by its name. */
+export const VOLUMES_DIRECTORY = "/volumes";
+
+/** `os.ModeSymlink` in Go. */
+const SYMLINK_MODE = 2 ** 27;
+const NEW_VOLUME_MODE = 0o755;
+const WORLD_WRITABLE = 0o777;
+/** Read and write access for the group, which new files inherit. */
+const GROUP_SHARED = 0o2070;
+
+interface Attributes {
+  readonly uid: number;
+  readonly gid: number;
+  readonly mode: number;
+}
+
+/**
+ * Inspects and changes volumes through the engine's archive API and a sandbox that mounts them.
+ * This needs no privileges on the host, and the engine confines all paths to the sandbox.
+ */
+export class VolumeAccess {
+  readonly #engine: Engine;
+  readonly #sandbox: string;
+
+  constructor(engine: Engine, sandbox: string) {
+    this.#engine = engine;
+    this.#sandbox = sandbox;
+  }
+
+  /** Makes a new volume writable for all users, and gives its root directory to the group. */
+  async setPermissions(volume: string, group: number | undefined): Promise<void> {
+    const current = await this.#readAttributes(volume);
+    const isNew = current.uid === 0 && current.gid === 0 && current.mode === NEW_VOLUME_MODE;
+    const mode = (isNew ? WORLD_WRITABLE : current.mode) | (group === undefined ? 0 : GROUP_SHARED);
+    const gid = group ?? current.gid;
+    if (mode !== current.mode || gid !== current.gid)
+      await this.#writeDirectory(volume, { ...current, gid, mode });
+  }
+
+  /**
+   * Checks that a subpath has no symbolic link in it. With `create`, missing directories are
+   * created like the volume's root; otherwise they are an error. Rejects with `TaskError`.
+   */
+  async checkSubpath(volume: string, subpath: string, create: boolean): Promise<void> {
+    let path = volume;
+    for (const name of subpath.split("/")) {
+      path += `/${name}`;
+      const mode = await this.#stat(path);
+      if (mode === undefined && create)
+        await this.#writeDirectory(path, await this.#readAttributes(volume));
+      else if (mode === undefined)
+        throw new TaskError(`cannot access path ${subpath} in volume ${volume}`);
+      else if ((mode & SYMLINK_MODE) !== 0)
+        throw new TaskError(`the subpath ${subpath} of volume ${volume} contains a symbolic link`);
+    }
+  }
+
+  /** Returns a file's mode in Go's format, or `undefined` if it does not exist. */
+  async #stat(path: string): Promise<number | undefined> {
+    const { status, headers } = await this.#engine.call({ method: "HEAD", path: this.#url(path) });
+    if (status === 404) return undefined;
+    const header = headers["x-docker-container-path-stat"];
+    const stat = header && parseJson(Buffer.from(String(header), "base64").toString("utf8"));
+    if (!isJsonObject(stat)) throw new TaskError(`cannot inspect ${path}: status ${status}`);
+    return Number(stat["mode"]);
+  }
+
+  /** Reads only the first entry of the directory's archive, since `HEAD` omits the owner. */
+  async #readAttributes(path: string): Promise<Attributes> {
+    const response = await this.#engine.stream({ method: "GET", path: this.#url(path) });
+    const archive = extract();
+    response.on("error", (error) => archive.destroy(error)).pipe(archive);
+    try {
+      for await (const { header } of archive) {
+        const { uid = 0, gid = 0, mode = 0 } = header;
+        return { uid, gid, mode: mode & 0o7777 };
+      }
+      throw new TaskError(`cannot inspect ${path}: the engine returned an empty archive`);
+    } finally {
+      response.destroy();
+    }
+  }
+
+  async #writeDirectory(path: string, attributes: Attributes): Promise<void> {
+    const archive = pack();
+    archive.entry({ name: path, type: "directory", ...attributes });
+    archive.finalize();
+    await this.#engine.request({
+      method: "PUT",
+      path: this.#url(""),
+      headers: { "Content-Type": "application/x-tar" },
+      body: await buffer(archive),
+    });
+  }
+
+  #url(path: string): string {
+    const query = new URLSearchParams({ path: `${VOLUMES_DIRECTORY}/${path}` });
+    return `/containers/${this.#sandbox}/archive?${query}`;
+  }
+}

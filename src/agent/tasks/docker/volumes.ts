@@ -1,0 +1,111 @@
+import type { Engine } from "../../../lib/docker-client/index.ts";
+import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import type { TaskVolume, VolumeRow } from "../../../model/index.ts";
+import { TaskError } from "../errors.ts";
+import { listMountedVolumes } from "../file-volumes.ts";
+import type { TaskAssignment } from "../interfaces.ts";
+import { LABEL_NODE_ID, LABEL_TASK_ID } from "../labels.ts";
+import { getObjectField } from "./container-state.ts";
+import { withTaskError } from "./errors.ts";
+import { getPersistentVolumeName, getScratchVolumeName } from "./names.ts";
+import { removeContainer } from "./operations.ts";
+import type { ContainerWatch } from "./watch.ts";
+
+/** The body of `POST /volumes/create`. */
+type VolumeSettings = JsonObject & { readonly Name: string };
+
+/**
+ * Returns the engine's settings for a scratch or persistent task volume. Throws `TaskError` if the
+ * volume object has not arrived yet.
+ */
+export function getVolumeSettings(
+  { task, assigned }: TaskAssignment,
+  { Name, Scratch, Persistent }: TaskVolume,
+): VolumeSettings {
+  if (Persistent === undefined) {
+    const size = Scratch?.SizeBytes ? `,size=${Scratch.SizeBytes}` : "";
+    const tmpfs = { type: "tmpfs", device: "tmpfs", o: `mode=0777${size}` };
+    return {
+      Name: getScratchVolumeName(task, Name),
+      Labels: { [LABEL_NODE_ID]: task.nodeId, [LABEL_TASK_ID]: task.id },
+      DriverOpts: Scratch?.InMemory === true ? tmpfs : {},
+    };
+  }
+  const volumeId = task.volumes?.find(({ name }) => name === Name)?.volumeId;
+  const row = assigned.volumes?.find(({ id }) => id === volumeId);
+  if (row === undefined)
+    throw new TaskError(`volume ${JSON.stringify(Persistent.Name)} is not bound to this node`, {
+      isWaitingForData: true,
+    });
+  const { Driver, Labels } = row.spec;
+  return {
+    Name: getPersistentVolumeName(row),
+    Labels,
+    Driver: Driver?.Name || "local",
+    DriverOpts: Driver?.Options ?? {},
+  };
+}
+
+/** Manages the engine's volumes behind scratch and persistent task volumes. */
+export class EngineVolumes {
+  readonly #engine: Engine;
+  readonly #watch: ContainerWatch;
+  readonly #nodeId: string;
+
+  constructor(engine: Engine, watch: ContainerWatch, nodeId: string) {
+    this.#engine = engine;
+    this.#watch = watch;
+    this.#nodeId = nodeId;
+  }
+
+  /** Creates the task's volumes that do not exist, and returns the names of all of them. */
+  async create(work: TaskAssignment): Promise<readonly string[]> {
+    const settings = listMountedVolumes(work.task.spec)
+      .filter(({ Files }) => Files === undefined)
+      .map((volume) => getVolumeSettings(work, volume));
+    for (const body of settings)
+      await withTaskError(() =>
+        this.#engine.request({ method: "POST", path: "/volumes/create", body }),
+      );
+    return settings.map(({ Name }) => Name);
+  }
+
+  /** Returns the IDs of the tasks that have scratch volumes on this node. */
+  async listTaskIds(): Promise<readonly string[]> {
+    const volumes = await this.#listScratch(LABEL_TASK_ID);
+    return volumes.map((volume) => String(getObjectField(volume, "Labels")[LABEL_TASK_ID]));
+  }
+
+  async removeScratch(taskId: string): Promise<void> {
+    for (const { Name } of await this.#listScratch(`${LABEL_TASK_ID}=${taskId}`))
+      await this.#remove(String(Name));
+  }
+
+  /**
+   * Removes a persistent volume, and first the exited task containers that refer to it. Rejects if
+   * any other container uses it.
+   */
+  async removePersistent(volume: VolumeRow): Promise<void> {
+    const name = getPersistentVolumeName(volume);
+    for (const { Id, State, Mounts } of await this.#watch.all(undefined, LABEL_TASK_ID)) {
+      const mounts = isJsonArray(Mounts) ? Mounts.filter(isJsonObject) : [];
+      if (State !== "running" && State !== "paused" && mounts.some(({ Name }) => Name === name))
+        await removeContainer(this.#engine, String(Id));
+    }
+    await this.#remove(name);
+  }
+
+  async #remove(name: string): Promise<void> {
+    const call = { method: "DELETE", path: `/volumes/${encodeURIComponent(name)}` };
+    await withTaskError(() => this.#engine.request(call), { ignoredStatuses: [404] });
+  }
+
+  async #listScratch(label: string): Promise<readonly JsonObject[]> {
+    const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#nodeId}`, label] });
+    const call = { method: "GET", path: `/volumes?filters=${encodeURIComponent(filters)}` };
+    // A socket proxy may forbid volumes, in which case there are none.
+    const listed = await withTaskError(() => this.#engine.object(call), { ignoredStatuses: [403] });
+    const volumes = listed?.["Volumes"];
+    return isJsonArray(volumes) ? volumes.filter(isJsonObject) : [];
+  }
+}

@@ -1,0 +1,134 @@
+import { posix } from "node:path";
+import type { DirectoryContent, PrivateFiles } from "../../lib/platform/index.ts";
+import { listContainers, type Mount, type TaskSpec, type TaskVolume } from "../../model/index.ts";
+import { TaskError } from "./errors.ts";
+import type { TaskAssignment } from "./interfaces.ts";
+import type { TaskFiles } from "./payloads.ts";
+import { resolveSource, type TaskFields } from "./task-data.ts";
+
+const GROUP_READABLE = 0o440;
+const WORLD_READABLE = 0o444;
+
+/** Writes the `Files` volumes of tasks next to their secrets, on a tmpfs if possible. */
+export class FileVolumes {
+  readonly #taskFiles: TaskFiles;
+  readonly #files: PrivateFiles;
+  /** The latest write, by task ID. */
+  readonly #writes = new Map<string, Promise<void>>();
+
+  constructor(taskFiles: TaskFiles, files: PrivateFiles) {
+    this.#taskFiles = taskFiles;
+    this.#files = files;
+  }
+
+  /**
+   * Brings all mounted volumes of a task up to date. A volume whose required data is missing stays
+   * as it is, and makes this reject with `TaskError` after the others are written.
+   */
+  write(work: TaskAssignment, fields: TaskFields): Promise<void> {
+    const { id } = work.task;
+    const write: Promise<void> = this.settled(id)
+      .then(() => this.#writeAll(work, fields))
+      .finally(() => {
+        if (this.#writes.get(id) === write) this.#writes.delete(id);
+      });
+    this.#writes.set(id, write);
+    return write;
+  }
+
+  /** Resolves when no write of the task is in progress. */
+  async settled(taskId: string): Promise<void> {
+    await Promise.allSettled([this.#writes.get(taskId)]);
+  }
+
+  async #writeAll(work: TaskAssignment, fields: TaskFields): Promise<void> {
+    const { id, spec } = work.task;
+    const volumes = listMountedVolumes(spec).filter(({ Files }) => Files !== undefined);
+    if (volumes.length === 0) return;
+    await this.#taskFiles.createDirectory(id, { uid: -1, gid: -1 });
+    const directory = await this.#taskFiles.getDirectory(id);
+    const results = await Promise.allSettled(
+      volumes.map(async (volume) =>
+        this.#files.replaceDirectory(
+          getFileVolumePath(directory, volume.Name),
+          this.#buildContent(work, volume, fields),
+        ),
+      ),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  #buildContent(work: TaskAssignment, volume: TaskVolume, fields: TaskFields): DirectoryContent {
+    const { spec } = work.task;
+    const canSetGroup = this.#files.fixedOwner === undefined;
+    // Every container has the group, and the parent directory keeps out the node's other users.
+    const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
+    const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
+    const files = (volume.Files ?? []).flatMap((source) =>
+      resolveSource(work, source, fields).map(([key, base64]) => ({
+        path: normalizeFilePath(posix.join(source.Path, key)),
+        base64,
+        mode: (source.Mode & 0o777) | addedMode,
+      })),
+    );
+    return {
+      files: [...new Map(files.map((file) => [file.path, file])).values()],
+      mountPoints: listMountPoints(spec, volume.Name).filter(
+        (path) => !files.some((file) => file.path.split("/")[0] === path.split("/")[0]),
+      ),
+      gid: canSetGroup ? (spec.VolumeGroup ?? -1) : -1,
+    };
+  }
+}
+
+/** Returns the location of a `Files` volume within the task's private directory. */
+export function getFileVolumePath(taskDirectory: string, name: string): string {
+  return `${taskDirectory}/volume-${encodeURIComponent(name)}`;
+}
+
+/** Returns the task volumes that at least one container mounts. */
+export function listMountedVolumes(spec: TaskSpec): readonly TaskVolume[] {
+  const mounts = listContainers(spec).flatMap(({ Mounts = [] }) => Mounts);
+  return (spec.Volumes ?? []).filter(({ Name }) => mounts.some((mount) => isMountOf(mount, Name)));
+}
+
+/**
+ * Returns a path within a volume in its normal form, or an empty string for the volume's root.
+ * Throws `TaskError` if the path leaves the volume.
+ */
+export function normalizeSubpath(path: string): string {
+  const names = path.split("/").filter((name) => name !== "" && name !== ".");
+  if (path.startsWith("/") || names.includes("..") || path.includes("\0"))
+    throw new TaskError(`the path ${JSON.stringify(path)} must be relative and stay in its volume`);
+  return names.join("/");
+}
+
+function normalizeFilePath(path: string): string {
+  const normal = normalizeSubpath(path);
+  // Names that start with two dots are reserved for the versions of the directory.
+  if (normal === "" || normal.startsWith(".."))
+    throw new TaskError(`${JSON.stringify(path)} is not a valid file name in a volume`);
+  return normal;
+}
+
+/**
+ * Lists the directories at which other mounts are nested in a volume. The engine cannot create
+ * them, since the volume is read-only.
+ */
+function listMountPoints(spec: TaskSpec, name: string): readonly string[] {
+  return listContainers(spec).flatMap(({ Mounts = [] }) => {
+    const whole = Mounts.filter(({ VolumeOptions }) => !VolumeOptions?.Subpath);
+    return whole
+      .filter((mount) => isMountOf(mount, name))
+      .flatMap(({ Target: parent = "/" }) =>
+        whole.map(({ Target = "/" }) =>
+          posix.relative(posix.join("/", parent), posix.join("/", Target)),
+        ),
+      )
+      .filter((path) => path !== "" && !path.startsWith(".."));
+  });
+}
+
+function isMountOf({ Type, Source }: Mount, name: string): boolean {
+  return Type === "task" && Source === name;
+}

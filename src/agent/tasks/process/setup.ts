@@ -1,0 +1,72 @@
+import type { Account, Cgroups, Logger } from "../../../lib/platform/index.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { TaskError } from "../errors.ts";
+import { type ExpandedSpec, getContainerSpec } from "../expand-spec.ts";
+import type { TaskAssignment } from "../interfaces.ts";
+import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
+import { getProcessId } from "./record.ts";
+
+/** Writes a process's secrets and configs to a directory that belongs to its user. */
+export async function writePayloads(
+  work: TaskAssignment,
+  expansion: ExpandedSpec,
+  { taskFiles, user }: { readonly taskFiles: TaskFiles; readonly user: Account | undefined },
+): Promise<void> {
+  if (listPayloads(expansion.spec).length === 0) return;
+  const id = getProcessId(work);
+  await taskFiles.createDirectory(id, { uid: -1, gid: -1 });
+  const unowned = await taskFiles.write(work, expansion, getPayloadPath, id);
+  for (const { kind, name, uid, gid } of unowned) {
+    // Accept a UID or GID of 0, which is the default. With a non-root agent, the process runs as
+    // the agent's user, who owns the file.
+    const { fixedOwner } = taskFiles;
+    if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
+      throw new TaskError(
+        `only an agent that runs as root can give ${kind} ${name} to ${uid}:${gid}; remove its uid and gid`,
+      );
+    }
+  }
+  // Change the directory's owner last, so that the task's user cannot redirect the writes above.
+  if (user !== undefined) await taskFiles.createDirectory(id, user);
+}
+
+/** Moves a process into its cgroup. Throws if it has resource limits that cannot be applied. */
+export async function applyLimits(
+  work: TaskAssignment,
+  pid: number,
+  { limitedGroups, logger }: { readonly limitedGroups: Cgroups; readonly logger: Logger },
+): Promise<void> {
+  const { Limits = work.task.spec.Resources?.Limits, CpuShares } = getContainerSpec(work);
+  const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = Limits ?? {};
+  const id = getProcessId(work);
+  const limits = {
+    memoryBytes: memory || undefined,
+    processors: cpus ? cpus / 1e9 : undefined,
+    processes: maxPids > 0 ? maxPids : undefined,
+  };
+  const warn = (message: string, error: unknown): void =>
+    logger.warn(message, { task: work.task.id, error: getErrorMessage(error) });
+  try {
+    await limitedGroups.put(id, pid, limits);
+  } catch (error) {
+    if (cpus || memory || maxPids > 0)
+      throw new TaskError(`cannot apply the task's resource limits: ${getErrorMessage(error)}`, {
+        cause: error,
+      });
+    warn("Running a task in the agent's cgroup", error);
+  }
+  // A weight is not a limit, so the process also runs without it.
+  if (CpuShares)
+    await limitedGroups
+      .put(id, pid, { ...limits, cpuShares: CpuShares })
+      .catch((error: unknown) => warn("Cannot apply the CPU weight of a task", error));
+}
+
+/**
+ * Returns a payload's relative path. Secrets and configs have separate directories, which a target
+ * cannot escape.
+ */
+function getPayloadPath({ kind, target }: TaskPayload): string {
+  const parts = target.split("/").filter((part) => part !== "" && part !== "." && part !== "..");
+  return `${kind}s/${parts.join("/")}`;
+}

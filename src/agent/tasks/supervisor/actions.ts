@@ -1,0 +1,112 @@
+import {
+  type Clock,
+  dialInNamespace,
+  formatAddress,
+  type GrpcClient,
+  type NamespaceTarget,
+  pause,
+  type WebClient,
+} from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { ContainerAction, PortReference } from "../../../model/index.ts";
+import { checkGrpcHealth } from "../../discovery/index.ts";
+import { TaskError } from "../errors.ts";
+import type { ActionLimits, RunAssignment, TaskDriver } from "../interfaces.ts";
+import { HEALTH_OUTPUT_BYTES } from "../limits.ts";
+
+export interface ActionDependencies {
+  readonly clock: Clock;
+  readonly web: WebClient;
+  readonly grpc: GrpcClient;
+  readonly driver: Pick<TaskDriver, "exec">;
+}
+
+/**
+ * Performs the action of a probe or hook. Returns why it failed, or `undefined` on success. Rejects
+ * if the engine is unavailable, which says nothing about the container.
+ */
+export async function performAction(
+  action: ContainerAction,
+  work: RunAssignment,
+  options: ActionDependencies & ActionLimits,
+): Promise<string | undefined> {
+  const { clock, driver, timeoutMs, signal } = options;
+  if (action.Exec !== undefined)
+    return driver.exec(work, action.Exec.Command, { timeoutMs, signal });
+  if (action.Sleep !== undefined) {
+    await pause(clock, Math.min(action.Sleep / 1e6, timeoutMs), signal);
+    return undefined;
+  }
+  try {
+    return await performNetworkAction(action, work, options);
+  } catch (error) {
+    crashOnBug(error);
+    return getErrorMessage(error);
+  }
+}
+
+async function performNetworkAction(
+  { Http, Tcp, Grpc }: ContainerAction,
+  work: RunAssignment,
+  { web, grpc, timeoutMs, signal }: ActionDependencies & ActionLimits,
+): Promise<string | undefined> {
+  const port = (Http ?? Tcp ?? Grpc)?.Port;
+  if (port === undefined) return "no action is specified";
+  const target = resolvePort(work, port);
+  const { namespace } = target;
+  const address = formatAddress(target.host, target.port);
+  // Tasks rarely have a certificate for their IP address, so TLS is not verified.
+  const request = { skipVerify: true, timeoutMs, signal };
+  if (Http !== undefined) {
+    const path = Http.Path.startsWith("/") ? Http.Path : `/${Http.Path}`;
+    const { status } = await web.ask({
+      ...request,
+      method: "GET",
+      url: `${Http.Tls === true ? "https" : "http"}://${address}${path}`,
+      headers: buildHeaders(Http.Headers ?? []),
+      direct: { namespace },
+      // A redirect would let a task make the agent send requests to any address.
+      followRedirects: false,
+      keepBytes: HEALTH_OUTPUT_BYTES,
+    });
+    return status >= 200 && status < 400 ? undefined : `HTTP status ${status}`;
+  }
+  if (Grpc !== undefined)
+    return checkGrpcHealth(grpc, Grpc.Service ?? "", {
+      ...request,
+      target: address,
+      namespace,
+      tls: false,
+    });
+  (await dialInNamespace(target, { timeoutMs, signal })).destroy();
+  return undefined;
+}
+
+function buildHeaders(
+  configured: readonly { readonly Name: string; readonly Value: string }[],
+): readonly (readonly [string, string])[] {
+  const names = new Set(configured.map(({ Name }) => Name.toLowerCase()));
+  const defaults = [
+    ["User-Agent", "kvorum-probe"],
+    ["Accept", "*/*"],
+  ] as const;
+  return [
+    ...configured.map(({ Name, Value }) => [Name, Value] as const),
+    ...defaults.filter(([name]) => !names.has(name.toLowerCase())),
+  ];
+}
+
+/** Returns where the agent reaches a container's port. Throws `TaskError` for an unknown name. */
+function resolvePort(
+  { run: { spec, sandbox } }: RunAssignment,
+  port: PortReference,
+): NamespaceTarget {
+  const number =
+    typeof port === "number" ? port : spec.Ports?.find(({ Name }) => Name === port)?.Port;
+  if (number === undefined) throw new TaskError(`the container has no port named ${port}`);
+  if (sandbox.address !== "")
+    return { host: sandbox.address, port: number, namespace: sandbox.namespace };
+  const mapped = sandbox.ports.find(({ TargetPort }) => TargetPort === number);
+  return { host: "127.0.0.1", port: mapped?.PublishedPort ?? number };
+}

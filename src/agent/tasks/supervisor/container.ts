@@ -1,0 +1,278 @@
+import { pause } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import {
+  type ContainerExit,
+  type ContainerSpec,
+  type ContainerStatus,
+  getContainerName,
+  type TaskSpec,
+} from "../../../model/index.ts";
+import { isTransient } from "../errors.ts";
+import type { ContainerRun, RunAssignment, TaskDriver, TaskExit } from "../interfaces.ts";
+import {
+  MIN_STOP_GRACE_MS,
+  RESTART_BACKOFF_MAX_MS,
+  RESTART_BACKOFF_MIN_MS,
+  RESTART_BACKOFF_RESET_MS,
+  START_FAILED_EXIT_CODE,
+  STOP_GRACE_MS,
+} from "../limits.ts";
+import type { ActionDependencies } from "./actions.ts";
+import { linkAbort } from "./link-abort.ts";
+import { monitorContainer, runHooks } from "./probes.ts";
+import type { ContainerRecord } from "./record.ts";
+
+/** `init` runs to completion first, `background` starts first and stops last. */
+export type ContainerRole = "init" | "background" | "regular";
+
+/** What a container needs from its task. */
+export interface ContainerHost extends ActionDependencies {
+  readonly driver: TaskDriver;
+  readonly restart: TaskSpec["ContainerRestart"];
+  /** Returns the task's latest assignment for one run of a container. */
+  getWork(run: Pick<ContainerRun, "name" | "number" | "spec">): RunAssignment;
+  /** Creates a run's container in the current sandbox, retrying if the task allows it. */
+  create(container: ContainerSupervisor, signal: AbortSignal): Promise<void>;
+  onChange(): void;
+  /** Resolves once the current records are on disk. */
+  save(): Promise<void>;
+}
+
+/** Runs one container of a task: starts it, probes it, and restarts it in place. */
+export class ContainerSupervisor {
+  readonly role: ContainerRole;
+  readonly spec: ContainerSpec;
+  /** The process ID of the current run, if this agent started it. */
+  pid = 0;
+  readonly #host: ContainerHost;
+  #status: ContainerStatus;
+  #shortRuns = 0;
+
+  constructor(spec: ContainerSpec, role: ContainerRole, host: ContainerHost) {
+    this.spec = spec;
+    this.role = role;
+    this.#host = host;
+    this.#status = {
+      name: getContainerName(spec),
+      state: "waiting",
+      containerId: "",
+      started: false,
+      ready: false,
+      restarts: 0,
+    };
+  }
+
+  get status(): ContainerStatus {
+    return this.#status;
+  }
+
+  get record(): ContainerRecord {
+    return { status: this.#status, shortRuns: this.#shortRuns };
+  }
+
+  /** The run that is in progress or, while the container waits, the next one. */
+  get work(): RunAssignment {
+    const { state, restarts, lastExit } = this.#status;
+    return this.#getWork(state === "waiting" && lastExit !== undefined ? restarts + 1 : restarts);
+  }
+
+  restore({ status, shortRuns }: ContainerRecord): void {
+    this.#status = status;
+    this.#shortRuns = shortRuns;
+  }
+
+  /** Reports why the container is waiting. */
+  setWaiting(reason: ContainerStatus["reason"], message?: string): void {
+    this.#update({ state: "waiting", reason, message, started: false, ready: false });
+  }
+
+  /** Resolves when the container has exited and will not restart. Resumes after an interruption. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (this.#status.state !== "exited") {
+      signal.throwIfAborted();
+      if (this.#status.state === "waiting") await this.#start(signal);
+      else this.#recordExit(await this.#waitForExit(signal), this.#host.restart);
+      await this.#host.save();
+    }
+  }
+
+  /**
+   * Stops the current run. `since` is when its grace period began, on the monotonic clock.
+   * `restart` decides whether the container will run again.
+   */
+  async stop(since: number, restart?: TaskSpec["ContainerRestart"]): Promise<void> {
+    const { state } = this.#status;
+    if (state === "exited") return;
+    const info = await this.#terminate(since);
+    if (info === undefined && state === "waiting") return;
+    if (state === "waiting") this.#setRunning(info?.containerId ?? "");
+    const exit = info && { info, error: "" };
+    this.#recordExit(exit ?? (await this.#host.driver.ended(this.work, NEVER_ABORTED)), restart);
+  }
+
+  async #start(signal: AbortSignal): Promise<void> {
+    const { driver, clock, restart } = this.#host;
+    await pause(clock, this.#getBackoffLeftMs(), signal);
+    signal.throwIfAborted();
+    await this.#host.create(this, signal);
+    const { number } = this.work.run;
+    // Keep the previous run, so that its logs remain readable.
+    if (number >= 2) await driver.removeRun(this.#getWork(number - 2));
+    try {
+      const info =
+        (await driver.start(this.work, signal)) ?? (await driver.ended(this.work, signal)).info;
+      this.pid = info.pid;
+      this.#setRunning(info.containerId);
+    } catch (error) {
+      crashOnBug(error);
+      if (signal.aborted || isTransient(error)) throw error;
+      const message = getErrorMessage(error);
+      this.#setRunning("");
+      this.#recordExit({ info: { exitCode: START_FAILED_EXIT_CODE }, error: message }, restart);
+      if (this.#status.state === "waiting") this.setWaiting("start-failed", message);
+    }
+  }
+
+  #setRunning(containerId: string): void {
+    this.#update({
+      state: "running",
+      reason: undefined,
+      message: undefined,
+      containerId,
+      restarts: this.work.run.number,
+      startedAt: this.#host.clock.wall(),
+    });
+  }
+
+  /** Waits for the current run to exit, and stops it if a probe or hook fails. */
+  async #waitForExit(signal: AbortSignal): Promise<TaskExit> {
+    const { driver, clock } = this.#host;
+    using watching = linkAbort(signal);
+    const ended = driver.ended(this.work, watching.signal);
+    const failed = this.#monitor(watching.signal).then<string | TaskExit>(
+      (reason) => reason ?? ended,
+    );
+    const result = await Promise.race([ended, failed]).finally(() => watching.abort());
+    if (typeof result !== "string") return result;
+    await Promise.allSettled([ended]);
+    signal.throwIfAborted();
+    this.#update({ ready: false, message: result });
+    await this.#terminate(clock.now());
+    return { ...(await driver.ended(this.work, signal)), error: result };
+  }
+
+  #monitor(signal: AbortSignal): Promise<string | undefined> {
+    const needsProbe = this.spec.Probes?.Readiness !== undefined;
+    const saveUpdate = (fields: StatusFields): void => {
+      if (this.#update(fields)) void this.#host.save();
+    };
+    const onReadiness = (failure: string | undefined): void => {
+      // Report only the first failure, since its text may differ with every attempt.
+      if (failure !== undefined && this.#status.message !== undefined) return;
+      const message = failure && `readiness probe failed: ${failure}`;
+      saveUpdate({ ready: failure === undefined, message });
+    };
+    return monitorContainer(
+      {
+        ...this.#host,
+        work: this.work,
+        startedAt: this.#status.startedAt ?? 0,
+        hasStarted: this.#status.started,
+        onStarted: () => saveUpdate({ started: true, ready: !needsProbe && this.role !== "init" }),
+        onReadiness,
+      },
+      signal,
+    );
+  }
+
+  /** Runs the pre-stop hooks and stops the container. Both share the grace period. */
+  async #terminate(since: number): ReturnType<TaskDriver["stop"]> {
+    const { driver, clock } = this.#host;
+    const { work } = this;
+    const graceNs = this.spec.StopGracePeriod ?? work.task.spec.ContainerSpec?.StopGracePeriod;
+    const graceMs = graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6;
+    const getLeftMs = (): number => since + graceMs - clock.now();
+    if (this.#status.state === "running") {
+      // A failed hook does not prevent the stop.
+      const limits = { timeoutMs: getLeftMs(), signal: NEVER_ABORTED };
+      await runHooks(this.spec.Hooks?.PreStop, work, { ...this.#host, ...limits });
+    }
+    const leftMs = Math.max(getLeftMs(), Math.min(graceMs, MIN_STOP_GRACE_MS));
+    const spec = { ...this.spec, StopGracePeriod: leftMs * 1e6 };
+    return driver.stop({ ...work, run: { ...work.run, spec } });
+  }
+
+  #recordExit({ info, error }: RunExit, restart: TaskSpec["ContainerRestart"]): void {
+    const finishedAt = this.#host.clock.wall();
+    const lastExit: ContainerExit = {
+      code: info.exitCode ?? 0,
+      startedAt: this.#status.startedAt ?? finishedAt,
+      finishedAt,
+      ...(info.outOfMemory === true && { outOfMemory: true }),
+      ...(error !== "" && { message: error }),
+    };
+    const wasStable = finishedAt - lastExit.startedAt >= RESTART_BACKOFF_RESET_MS;
+    this.#shortRuns = wasStable ? 1 : this.#shortRuns + 1;
+    const willRestart = shouldRestart(this.role, restart, lastExit);
+    const waitReason = this.#shortRuns > 1 ? "backoff" : "creating";
+    this.#update({
+      state: willRestart ? "waiting" : "exited",
+      reason: willRestart ? waitReason : undefined,
+      message: undefined,
+      started: false,
+      ready: this.role === "init" && !isFailure(lastExit),
+      lastExit,
+    });
+  }
+
+  /** The first restart is immediate. The delay then doubles with each short run. */
+  #getBackoffLeftMs(): number {
+    const { lastExit } = this.#status;
+    if (lastExit === undefined || this.#shortRuns < 2) return 0;
+    const delayMs = Math.min(
+      RESTART_BACKOFF_MIN_MS * 2 ** (this.#shortRuns - 2),
+      RESTART_BACKOFF_MAX_MS,
+    );
+    return Math.max(0, Math.min(delayMs, lastExit.finishedAt + delayMs - this.#host.clock.wall()));
+  }
+
+  #getWork(number: number): RunAssignment {
+    return this.#host.getWork({ name: this.#status.name, number, spec: this.spec });
+  }
+
+  /** Changes the status, and removes the fields that are `undefined`. Returns whether it changed. */
+  #update(fields: StatusFields): boolean {
+    const before: Readonly<Record<string, unknown>> = { ...this.#status };
+    if (Object.entries(fields).every(([name, value]) => before[name] === value)) return false;
+    const defined = Object.entries({ ...before, ...fields }).filter(([, v]) => v !== undefined);
+    this.#status = Object.fromEntries(defined) as unknown as ContainerStatus;
+    this.#host.onChange();
+    return true;
+  }
+}
+
+type StatusFields = { readonly [K in keyof ContainerStatus]?: ContainerStatus[K] | undefined };
+
+interface RunExit {
+  readonly info: Pick<TaskExit["info"], "exitCode" | "outOfMemory">;
+  readonly error: string;
+}
+
+const NEVER_ABORTED = new AbortController().signal;
+
+/** A container that Kvorum had to stop has failed, whatever its exit code. */
+export function isFailure({ code, message }: ContainerExit): boolean {
+  return code !== 0 || message !== undefined;
+}
+
+function shouldRestart(
+  role: ContainerRole,
+  restart: TaskSpec["ContainerRestart"],
+  exit: ContainerExit,
+): boolean {
+  if (restart === undefined) return false;
+  if (role === "background") return true;
+  if (restart === "never") return false;
+  return isFailure(exit) || (restart === "always" && role === "regular");
+}

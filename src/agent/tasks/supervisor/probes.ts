@@ -1,0 +1,100 @@
+import { pause } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import type { ContainerAction, Probe } from "../../../model/index.ts";
+import { CheckThresholds } from "../../discovery/index.ts";
+import type { ActionLimits, RunAssignment } from "../interfaces.ts";
+import { FIRST_READINESS_INTERVAL_MS, POST_START_TIMEOUT_MS } from "../limits.ts";
+import { type ActionDependencies, performAction } from "./actions.ts";
+
+export interface ProbeOptions extends ActionDependencies {
+  readonly work: RunAssignment;
+  /** When the container started, in Unix milliseconds. */
+  readonly startedAt: number;
+  /** Whether the post-start hooks and the startup probe have already succeeded. */
+  readonly hasStarted: boolean;
+  onStarted(): void;
+  /** Receives each readiness verdict: why the container is not ready, or `undefined` if it is. */
+  onReadiness(failure: string | undefined): void;
+}
+
+/**
+ * Runs a container's post-start hooks and probes. Resolves with the reason once the container must
+ * be stopped, or with `undefined` when the signal aborts or nothing is left to probe.
+ */
+export async function monitorContainer(
+  options: ProbeOptions,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { work, hasStarted } = options;
+  const { Probes: { Startup, Readiness, Liveness } = {}, Hooks } = work.run.spec;
+  if (!hasStarted) {
+    const limits = { timeoutMs: POST_START_TIMEOUT_MS, signal };
+    const hookFailure = await runHooks(Hooks?.PostStart, work, { ...options, ...limits });
+    if (hookFailure !== undefined) return `post-start hook failed: ${hookFailure}`;
+    if (Startup !== undefined) {
+      const { value: failure } = await runProbe(Startup, options, signal).next();
+      if (failure !== undefined) return `startup probe failed: ${failure}`;
+    }
+    if (signal.aborted) return undefined;
+    options.onStarted();
+  }
+  const trackReadiness = async (probe: Probe): Promise<void> => {
+    for await (const failure of runProbe(probe, options, signal, FIRST_READINESS_INTERVAL_MS))
+      options.onReadiness(failure);
+  };
+  if (Readiness !== undefined) trackReadiness(Readiness).catch(crashOnBug);
+  if (Liveness === undefined) return undefined;
+  for await (const failure of runProbe(Liveness, options, signal))
+    if (failure !== undefined) return `liveness probe failed: ${failure}`;
+  return undefined;
+}
+
+/** Runs hooks in order within one timeout. Returns why the first failing one failed. */
+export async function runHooks(
+  hooks: readonly ContainerAction[] | undefined,
+  work: RunAssignment,
+  options: ActionDependencies & ActionLimits,
+): Promise<string | undefined> {
+  const { clock } = options;
+  const deadline = clock.now() + options.timeoutMs;
+  for (const hook of hooks ?? []) {
+    const timeoutMs = deadline - clock.now();
+    if (timeoutMs <= 0) return "timed out";
+    const failure = await performAction(hook, work, { ...options, timeoutMs });
+    if (failure !== undefined) return failure;
+  }
+  return undefined;
+}
+
+/**
+ * Runs a probe periodically until the signal aborts, and yields each result that has reached its
+ * threshold. Until the first success, the interval is at most `firstIntervalMs`.
+ */
+async function* runProbe(
+  probe: Probe,
+  options: ProbeOptions,
+  signal: AbortSignal,
+  firstIntervalMs = Number.POSITIVE_INFINITY,
+): AsyncGenerator<string | undefined, undefined> {
+  const { clock, work, startedAt } = options;
+  const thresholds = new CheckThresholds({
+    successBeforePassing: probe.SuccessThreshold,
+    failuresBeforeCritical: probe.FailureThreshold,
+  });
+  const limits = { timeoutMs: probe.Timeout / 1e6, signal };
+  const delayMs = probe.InitialDelay / 1e6;
+  let intervalMs = Math.min(probe.Interval / 1e6, firstIntervalMs);
+  await pause(clock, Math.max(0, Math.min(delayMs, startedAt + delayMs - clock.wall())), signal);
+  while (!signal.aborted) {
+    try {
+      const failure = await performAction(probe, work, { ...options, ...limits });
+      if (signal.aborted) return;
+      if (failure === undefined) intervalMs = probe.Interval / 1e6;
+      if (thresholds.shouldReport({ status: failure === undefined ? "passing" : "critical" }))
+        yield failure;
+    } catch (error) {
+      crashOnBug(error); // The engine is unavailable, so this attempt does not count.
+    }
+    await pause(clock, intervalMs, signal);
+  }
+}

@@ -1,0 +1,69 @@
+import type { Files } from "../../../lib/platform/index.ts";
+import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import type { ContainerStatus } from "../../../model/index.ts";
+
+export interface ContainerRecord {
+  readonly status: ContainerStatus;
+  /** Number of consecutive short runs, which determines the restart backoff. */
+  readonly shortRuns: number;
+}
+
+export interface TaskOutcome {
+  readonly exitCode: number;
+  readonly error: string;
+  readonly outOfMemory: boolean;
+}
+
+/** The progress of a supervised task, which must survive a restart of the agent or the node. */
+export interface TaskRecord {
+  /** The sandbox that the containers were started in, or empty before the first one. */
+  readonly sandboxId: string;
+  /** Whether the init containers have finished in that sandbox. */
+  readonly isInitialized: boolean;
+  readonly containers: readonly ContainerRecord[];
+  /** Set once the task has ended, before its remaining containers are stopped. */
+  readonly outcome?: TaskOutcome | undefined;
+}
+
+const SUFFIX = ".json";
+
+/** Stores one record file per supervised task. */
+export class TaskRecords {
+  readonly #files: Files;
+  readonly #directory: string;
+
+  constructor(files: Files, directory: string) {
+    this.#files = files;
+    this.#directory = directory;
+  }
+
+  async read(taskId: string): Promise<TaskRecord | undefined> {
+    const bytes = await this.#files.read(this.#getPath(taskId));
+    const value = bytes && parseJson(bytes.toString("utf8"));
+    return isJsonObject(value) && isJsonArray(value["containers"])
+      ? (value as unknown as TaskRecord)
+      : undefined;
+  }
+
+  async write(taskId: string, record: TaskRecord): Promise<void> {
+    await this.#files.makeDirectory(this.#directory, { private: true });
+    await this.#files.replace(this.#getPath(taskId), Buffer.from(JSON.stringify(record)));
+  }
+
+  remove(taskId: string): Promise<void> {
+    return this.#files.remove(this.#getPath(taskId));
+  }
+
+  /** Removes the records of tasks that were unassigned while the agent was down. */
+  async prune(isAssigned: (taskId: string) => boolean): Promise<void> {
+    for (const name of await this.#files.list(this.#directory)) {
+      const taskId = name.slice(0, -SUFFIX.length);
+      if (name.endsWith(SUFFIX) && !isAssigned(taskId)) await this.remove(taskId);
+    }
+  }
+
+  #getPath(taskId: string): string {
+    return `${this.#directory}/${taskId}${SUFFIX}`;
+  }
+}

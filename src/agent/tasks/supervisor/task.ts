@@ -1,0 +1,414 @@
+import { setMaxListeners } from "node:events";
+import { type Logger, pause } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { listContainers } from "../../../model/index.ts";
+import { isTransient, TaskError } from "../errors.ts";
+import type { FileVolumes } from "../file-volumes.ts";
+import type {
+  TaskAssignment,
+  TaskDriver,
+  TaskExit,
+  TaskLifecycle,
+  TaskProgress,
+  TaskRuntimeInfo,
+  TaskSandbox,
+} from "../interfaces.ts";
+import {
+  CREATE_RETRY_MAX_MS,
+  CREATE_RETRY_MIN_MS,
+  KILLED_EXIT_CODE,
+  RESTART_BACKOFF_MAX_MS,
+} from "../limits.ts";
+import { getTaskFields, type NodeIdentity } from "../task-data.ts";
+import type { ActionDependencies } from "./actions.ts";
+import { type ContainerHost, ContainerSupervisor, isFailure } from "./container.ts";
+import { linkAbort } from "./link-abort.ts";
+import type { TaskOutcome, TaskRecord, TaskRecords } from "./record.ts";
+
+export interface SupervisorOptions extends ActionDependencies {
+  readonly logger: Logger;
+  readonly driver: TaskDriver;
+  readonly records: TaskRecords;
+  readonly fileVolumes: FileVolumes;
+  readonly node: NodeIdentity;
+}
+
+const NO_SANDBOX: TaskSandbox = { id: "", address: "", ports: [] };
+const SANDBOX_LOST = "the sandbox that held its network has ended";
+
+class SandboxLostError extends KvorumError {}
+
+/**
+ * Runs the containers of one task in a shared sandbox. Supervision is a loop that resumes from the
+ * task's record, so that every interruption is handled like a restart of the agent.
+ */
+export class TaskSupervisor implements TaskLifecycle {
+  readonly #options: SupervisorOptions;
+  readonly #containers: readonly ContainerSupervisor[];
+  readonly #regular: readonly ContainerSupervisor[];
+  /** Callbacks for the next change of a container or of the assignment. */
+  readonly #waiters = new Set<() => void>();
+  #work: TaskAssignment;
+  #sandbox = NO_SANDBOX;
+  #record: Omit<TaskRecord, "containers"> = { sandboxId: "", isInitialized: false };
+  #isLoaded = false;
+  #saving: Promise<void> = Promise.resolve();
+  #loop: { readonly signal: AbortSignal; readonly exit: Promise<TaskExit> } | undefined;
+  #onProgress: (progress: TaskProgress) => void = () => undefined;
+
+  constructor(work: TaskAssignment, options: SupervisorOptions) {
+    this.#options = options;
+    this.#work = work;
+    const { spec } = work.task;
+    const host: ContainerHost = {
+      ...options,
+      restart: spec.ContainerRestart,
+      getWork: (run) => ({
+        ...this.#work,
+        run: { ...run, sandbox: this.#sandbox, fields: this.#getFields() },
+      }),
+      create: (container, signal) => this.#create(container, signal),
+      onChange: () => this.#publish(),
+      save: () => this.#save(),
+    };
+    this.#containers = listContainers(spec).map((container, index) => {
+      const init = spec.InitContainers?.[index];
+      const role = init === undefined ? "regular" : init.Background ? "background" : "init";
+      return new ContainerSupervisor(container, role, host);
+    });
+    this.#regular = this.#containers.filter(({ role }) => role === "regular");
+  }
+
+  get lostReason(): string | undefined {
+    return this.#options.driver.lostReason;
+  }
+
+  observe(listener: (progress: TaskProgress) => void): void {
+    this.#onProgress = listener;
+  }
+
+  update(work: TaskAssignment): void {
+    this.#work = work;
+    this.#wake();
+    if (this.#sandbox !== NO_SANDBOX) this.#refreshFiles();
+  }
+
+  async prepare({ task }: TaskAssignment): Promise<void> {
+    await this.#options.driver.validate(task);
+  }
+
+  /** Resolves once the main container and all sidecars have started, even if they are not ready. */
+  async start(_work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
+    const hasStarted = (): boolean =>
+      this.#sandbox !== NO_SANDBOX &&
+      this.#regular.every(({ status }) => status.startedAt !== undefined);
+    using waiting = linkAbort(signal);
+    const exit = await Promise.race([
+      this.#supervise(signal),
+      this.#waitUntil(hasStarted, waiting.signal),
+    ]);
+    if (signal.aborted) await this.#supervise(signal);
+    return exit === undefined ? this.#getInfo(0) : undefined;
+  }
+
+  ended(_work: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
+    return this.#supervise(signal);
+  }
+
+  async stop(): Promise<TaskRuntimeInfo | undefined> {
+    await Promise.allSettled([this.#loop?.exit]);
+    await this.#load();
+    await this.#shutDown();
+    const exit = this.#regular[0]?.status.lastExit;
+    return exit && this.#getInfo(exit.code);
+  }
+
+  async remove(taskId: string): Promise<void> {
+    await Promise.allSettled([this.#loop?.exit, this.#saving]);
+    await this.#options.driver.remove(taskId);
+    await this.#options.records.remove(taskId);
+  }
+
+  /** Starts the supervision loop, unless it already runs with this signal. */
+  #supervise(signal: AbortSignal): Promise<TaskExit> {
+    if (this.#loop?.signal !== signal) {
+      const exit = Promise.allSettled([this.#loop?.exit]).then(() => this.#runLoop(signal));
+      this.#loop = { signal, exit };
+    }
+    return this.#loop.exit;
+  }
+
+  async #runLoop(signal: AbortSignal): Promise<TaskExit> {
+    for (;;) {
+      signal.throwIfAborted();
+      try {
+        await this.#load();
+        const outcome = this.#record.outcome ?? (await this.#runToEnd(signal));
+        await this.#save({ outcome });
+        await this.#shutDown();
+        const info = { ...this.#getInfo(outcome.exitCode), outOfMemory: outcome.outOfMemory };
+        return { info, error: outcome.error };
+      } catch (error) {
+        crashOnBug(error);
+        signal.throwIfAborted();
+        this.#logFailure(error, "Resuming the supervision of a task");
+        await pause(this.#options.clock, CREATE_RETRY_MIN_MS, signal);
+      }
+    }
+  }
+
+  /** Runs the containers until the task ends. Rejects if supervision must be resumed. */
+  async #runToEnd(signal: AbortSignal): Promise<TaskOutcome> {
+    try {
+      if (await this.#ensureSandbox(signal)) await this.#runContainers(signal);
+      return this.#getOutcome();
+    } catch (error) {
+      if (signal.aborted || !(error instanceof TaskError)) throw error;
+      return { exitCode: 0, error: error.message, outOfMemory: false };
+    }
+  }
+
+  /** Adopts or starts the sandbox. Returns false if the task cannot continue in a new one. */
+  async #ensureSandbox(signal: AbortSignal): Promise<boolean> {
+    const { sandboxes } = this.#options.driver;
+    const found = await sandboxes.find(this.#work);
+    if (found !== undefined && found.id === this.#record.sandboxId) {
+      this.#sandbox = found;
+      this.#refreshFiles();
+    } else {
+      if (this.#record.sandboxId !== "" && !(await this.#abandonSandbox())) return false;
+      const next = this.#containers.filter(({ status }) => status.state === "waiting").slice(0, 1);
+      this.#sandbox = await this.#retry(next, signal, () => sandboxes.start(this.#work, signal));
+      await this.#save({ sandboxId: this.#sandbox.id });
+    }
+    this.#publish();
+    return true;
+  }
+
+  /**
+   * Stops the containers of a sandbox that has ended, as after a reboot. Returns whether the task
+   * starts over, beginning with its init containers.
+   */
+  async #abandonSandbox(): Promise<boolean> {
+    const { clock, driver } = this.#options;
+    const restart = this.#work.task.spec.ContainerRestart;
+    const since = clock.now();
+    await Promise.all(this.#containers.map((container) => container.stop(since, restart)));
+    const hasRun = this.#containers.some(({ status }) => status.startedAt !== undefined);
+    if (hasRun && (restart === undefined || restart === "never")) return false;
+    if (this.#regular.every(({ status }) => status.state === "exited")) return false;
+    for (const container of this.#containers) {
+      if (container.role === "init") container.setWaiting(undefined);
+      // A container that was created but not started is tied to the old sandbox.
+      if (container.status.state === "waiting") await driver.removeRun(container.work);
+    }
+    await this.#save({ sandboxId: "", isInitialized: false });
+    return true;
+  }
+
+  async #runContainers(signal: AbortSignal): Promise<void> {
+    const group = linkAbort(signal);
+    setMaxListeners(0, group.signal);
+    const runs: Promise<void>[] = [];
+    const background: Promise<void>[] = [];
+    const launch = (container: ContainerSupervisor): Promise<void> => {
+      const run = container.run(group.signal);
+      runs.push(run);
+      if (container.role === "background") background.push(run);
+      run.catch(crashOnBug); // Other errors surface in the races below.
+      return run;
+    };
+    try {
+      for (const container of this.#containers.filter(({ role }) => role !== "regular")) {
+        const run = launch(container);
+        if (this.#record.isInitialized) continue;
+        const hasStarted = (): boolean => container.role !== "init" && container.status.started;
+        await Promise.race([run, ...background, this.#waitUntil(hasStarted, group.signal)]);
+        signal.throwIfAborted();
+        if (this.#findCause() !== undefined) return;
+      }
+      if (!this.#record.isInitialized) await this.#save({ isInitialized: true });
+      const regular = this.#regular.map(launch);
+      const endsWithFirstExit = this.#work.task.spec.ContainerRestart === undefined;
+      await Promise.race([
+        ...background,
+        ...(endsWithFirstExit ? regular : [Promise.all(regular)]),
+      ]);
+    } finally {
+      group[Symbol.dispose]();
+      await Promise.allSettled(runs);
+    }
+  }
+
+  async #create(container: ContainerSupervisor, signal: AbortSignal): Promise<void> {
+    const { driver, fileVolumes } = this.#options;
+    const checkSandbox = async (): Promise<void> => {
+      if ((await driver.sandboxes.find(this.#work))?.id !== this.#sandbox.id)
+        throw new SandboxLostError("unavailable", SANDBOX_LOST);
+    };
+    await this.#retry([container], signal, async () => {
+      await fileVolumes.write(this.#work, this.#getFields());
+      try {
+ await driver.prepare(container.work, signal);
+ } finally {
+      // Check last, since a pull can take long enough for the engine to restart.
+ await checkSandbox();
+}
+    });
+  }
+
+  /**
+   * Repeats an operation until it succeeds, and reports its errors in the status of the blocked
+   * containers. Without `ContainerRestart`, only missing data and transient errors are retried.
+   */
+  async #retry<T>(
+    blocked: readonly ContainerSupervisor[],
+    signal: AbortSignal,
+    operation: () => Promise<T>,
+  ): Promise<T> {
+    for (const container of blocked)
+      if (container.status.reason === undefined) container.setWaiting("creating");
+    for (let delayMs = CREATE_RETRY_MIN_MS; ; delayMs *= 2) {
+      const attempted = this.#work;
+      try {
+        return await operation();
+      } catch (error) {
+        crashOnBug(error);
+        signal.throwIfAborted();
+        if (error instanceof SandboxLostError) throw error;
+        const { reason = "creating", isWaitingForData = false } =
+          error instanceof TaskError ? error : {};
+        const message = getErrorMessage(error);
+        const isRetried = attempted.task.spec.ContainerRestart !== undefined || isWaitingForData;
+        if (!isRetried && !isTransient(error)) throw new TaskError(message, { cause: error });
+        for (const container of blocked) container.setWaiting(reason, message);
+        const maxMs = reason === "image-pull-failed" ? RESTART_BACKOFF_MAX_MS : CREATE_RETRY_MAX_MS;
+        using waiting = linkAbort(signal);
+        await Promise.race([
+          pause(this.#options.clock, Math.min(delayMs, maxMs), waiting.signal),
+          this.#waitUntil(() => isWaitingForData && this.#work !== attempted, waiting.signal),
+        ]);
+        signal.throwIfAborted();
+      }
+    }
+  }
+
+  /** Stops the containers, those in the background last and in reverse order, then the sandbox. */
+  async #shutDown(): Promise<void> {
+    const { clock, driver, fileVolumes } = this.#options;
+    const since = clock.now();
+    if (this.#sandbox === NO_SANDBOX && this.#record.sandboxId !== "")
+      this.#sandbox = (await driver.sandboxes.find(this.#work)) ?? NO_SANDBOX;
+    const foreground = this.#containers.filter(({ role }) => role !== "background");
+    await Promise.all(foreground.map((container) => container.stop(since)));
+    for (const container of this.#containers.toReversed()) await container.stop(since);
+    this.#sandbox = NO_SANDBOX;
+    await fileVolumes.settled(this.#work.task.id);
+    await driver.sandboxes.stop(this.#work);
+    await this.#save();
+  }
+
+  /** Returns the container that has ended the task. A failed one takes precedence. */
+  #findCause(): ContainerSupervisor | undefined {
+    const exited = this.#containers.filter(({ status }) => status.state === "exited");
+    return (
+      exited.find(({ status }) => status.lastExit !== undefined && isFailure(status.lastExit)) ??
+      exited.find(({ role }) => role !== "init")
+    );
+  }
+
+  #getOutcome(): TaskOutcome {
+    const exit = this.#findCause()?.status.lastExit;
+    if (exit === undefined)
+      return { exitCode: KILLED_EXIT_CODE, error: SANDBOX_LOST, outOfMemory: false };
+    return { exitCode: exit.code, error: exit.message ?? "", outOfMemory: !!exit.outOfMemory };
+  }
+
+  #getInfo(exitCode: number): TaskRuntimeInfo {
+    const [main] = this.#regular;
+    const isRunning = main?.status.state === "running";
+    return {
+      containerId: main?.status.containerId ?? "",
+      pid: isRunning ? main.pid || this.#work.task.status.pid : 0,
+      exitCode,
+      ports: this.#sandbox.ports,
+      address: this.#sandbox.address,
+      hasHealthCheck: true,
+    };
+  }
+
+  #getFields(): ReturnType<typeof getTaskFields> {
+    return getTaskFields(this.#work.task, this.#sandbox, this.#options.node);
+  }
+
+  /** Updates the files of running containers. They keep the old ones if a source has gone. */
+  #refreshFiles(): void {
+    this.#options.fileVolumes
+      .write(this.#work, this.#getFields())
+      .catch((error: unknown) => this.#logFailure(error, "Cannot update the files of a task"));
+  }
+
+  #publish(): void {
+    const serving = this.#containers.filter(({ role }) => role !== "init");
+    this.#onProgress({
+      containers: this.#containers.map(({ status }) => status),
+      ready: serving.every(({ status }) => status.ready),
+      info: this.#sandbox === NO_SANDBOX ? undefined : this.#getInfo(0),
+    });
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const waiter of [...this.#waiters]) waiter();
+  }
+
+  /** Resolves when the condition holds or the signal aborts. */
+  #waitUntil(condition: () => boolean, signal: AbortSignal): Promise<undefined> {
+    return new Promise((resolve) => {
+      const check = (): void => {
+        if (!signal.aborted && !condition()) return;
+        this.#waiters.delete(check);
+        signal.removeEventListener("abort", check);
+        resolve(undefined);
+      };
+      this.#waiters.add(check);
+      signal.addEventListener("abort", check);
+      check();
+    });
+  }
+
+  async #load(): Promise<void> {
+    if (this.#isLoaded) return;
+    const stored = await this.#options.records.read(this.#work.task.id);
+    this.#isLoaded = true;
+    if (stored === undefined) return;
+    const { containers, ...record } = stored;
+    this.#record = record;
+    for (const [index, container] of containers.entries())
+      this.#containers[index]?.restore(container);
+  }
+
+  /** Writes the record. A full disk must not stop the task, so errors are only logged. */
+  #save(changes: Partial<TaskRecord> = {}): Promise<void> {
+    this.#record = { ...this.#record, ...changes };
+    const write = (): Promise<void> =>
+      this.#options.records.write(this.#work.task.id, {
+        ...this.#record,
+        containers: this.#containers.map(({ record }) => record),
+      });
+    this.#saving = this.#saving
+      .then(write)
+      .catch((error: unknown) => this.#logFailure(error, "Cannot save the state of a task"));
+    return this.#saving;
+  }
+
+  #logFailure(error: unknown, message: string): void {
+    crashOnBug(error);
+    const isExpected = isTransient(error) || (error instanceof TaskError && error.isWaitingForData);
+    this.#options.logger[isExpected ? "debug" : "warn"](message, {
+      task: this.#work.task.id,
+      error: getErrorMessage(error),
+    });
+  }
+}

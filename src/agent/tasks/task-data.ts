@@ -1,0 +1,63 @@
+import {
+  type DataReference,
+  type EnvSource,
+  getInstanceName,
+  getOrdinal,
+  type Labels,
+  type TaskField,
+  type TaskRow,
+  taskName,
+} from "../../model/index.ts";
+import { TaskError } from "./errors.ts";
+import type { TaskAssignment, TaskSandbox } from "./interfaces.ts";
+
+export type TaskFields = Readonly<Record<TaskField, string>>;
+
+/** The agent's name and advertised address. */
+export interface NodeIdentity {
+  readonly name: string;
+  readonly address: string;
+}
+
+export function getTaskFields(task: TaskRow, sandbox: TaskSandbox, node: NodeIdentity): TaskFields {
+  return {
+    id: task.id,
+    name: getInstanceName(task) ?? taskName(task),
+    ordinal: String(getOrdinal(task)),
+    address: sandbox.address || node.address,
+    "node-name": node.name,
+    "node-address": node.address,
+  };
+}
+
+/** Returns the base64-encoded entries of a secret or config, or `undefined` if it is missing. */
+export function findEntries(
+  { assigned }: TaskAssignment,
+  { Kind, Name }: DataReference,
+): Labels | undefined {
+  const name = Name.toLowerCase();
+  return assigned[`${Kind}s`].find(({ spec }) => spec.Name.toLowerCase() === name)?.spec.Entries;
+}
+
+/**
+ * Returns the base64-encoded values that the source of a variable or file defines. The key is empty
+ * unless the source stands for all entries of an object. Throws `TaskError` if required data is
+ * missing.
+ */
+export function resolveSource(
+  work: TaskAssignment,
+  { Value = "", Field, Data, Key }: Omit<EnvSource, "Name">,
+  fields: TaskFields,
+): readonly (readonly [key: string, base64: string])[] {
+  if (Data === undefined)
+    return [["", Buffer.from(Field === undefined ? Value : fields[Field]).toString("base64")]];
+  const entries = findEntries(work, Data);
+  if (entries !== undefined && Key === undefined) return Object.entries(entries);
+  const value = entries && Key !== undefined && Object.hasOwn(entries, Key) && entries[Key];
+  if (typeof value === "string") return [["", value]];
+  if (Data.Optional === true) return [];
+  const problem = entries === undefined ? "not found" : `has no key ${JSON.stringify(Key)}`;
+  throw new TaskError(`${Data.Kind} ${JSON.stringify(Data.Name)} ${problem}`, {
+    isWaitingForData: true,
+  });
+}

@@ -1,0 +1,47 @@
+import type { Logger } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { VolumeRow } from "../../model/index.ts";
+import { isTransient } from "./errors.ts";
+
+export interface VolumeRemoverOptions {
+  readonly logger: Logger;
+  /** Deletes a volume's data. A volume that does not exist is not an error. */
+  removeData(volume: VolumeRow): Promise<void>;
+  /** Tells the leader that the data is gone, so that it deletes the row. */
+  report(volumeId: string): Promise<unknown>;
+}
+
+/** Deletes the data of this node's volumes that are marked `removing`. */
+export class VolumeRemover {
+  readonly #options: VolumeRemoverOptions;
+  readonly #inProgress = new Set<string>();
+
+  constructor(options: VolumeRemoverOptions) {
+    this.#options = options;
+  }
+
+  /** Starts removing the marked volumes that are not in use. The next call retries failures. */
+  sweep(volumes: readonly VolumeRow[], isInUse: (volumeId: string) => boolean): void {
+    for (const volume of volumes)
+      if (volume.removing === true && !this.#inProgress.has(volume.id) && !isInUse(volume.id))
+        void this.#remove(volume);
+  }
+
+  async #remove(volume: VolumeRow): Promise<void> {
+    const { removeData, report, logger } = this.#options;
+    this.#inProgress.add(volume.id);
+    try {
+      await removeData(volume);
+      await report(volume.id);
+    } catch (error) {
+      crashOnBug(error);
+      logger[isTransient(error) ? "debug" : "warn"]("Cannot remove a volume yet", {
+        volume: volume.spec.Name,
+        error: getErrorMessage(error),
+      });
+    } finally {
+      this.#inProgress.delete(volume.id);
+    }
+  }
+}

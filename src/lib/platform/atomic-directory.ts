@@ -1,0 +1,68 @@
+import { createHash } from "node:crypto";
+import {
+  chmod,
+  chown,
+  mkdir,
+  readdir,
+  readlink,
+  rename,
+  rm,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
+import { dirname, join } from "node:path";
+import type { DirectoryContent } from "./host-interfaces.ts";
+
+/** The link to the current version. Programs that watch such directories know it by this name. */
+export const CURRENT_VERSION_LINK = "..data";
+const DIRECTORY_MODE = 0o755;
+
+/**
+ * Replaces all files of a directory in one step. Each version is a hidden subdirectory, and each
+ * visible entry is a symbolic link through `CURRENT_VERSION_LINK`, which is renamed into place.
+ */
+export async function replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
+  const version = `..${createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, 16)}`;
+  const link = join(path, CURRENT_VERSION_LINK);
+  await createDirectories(path, ".", content.gid);
+  if ((await readlink(link).catch(() => "")) !== version) {
+    await writeVersion(join(path, version), content);
+    await rm(`${link}.new`, { force: true });
+    await symlink(version, `${link}.new`);
+    await rename(`${link}.new`, link);
+  }
+  for (const mountPoint of content.mountPoints)
+    await createDirectories(path, mountPoint, content.gid);
+  const getTopName = (relative: string): string => relative.split("/")[0] ?? "";
+  const visible = new Set(content.files.map((file) => getTopName(file.path)));
+  const retained = [CURRENT_VERSION_LINK, version, ...content.mountPoints.map(getTopName)];
+  const existing = await readdir(path);
+  for (const name of visible)
+    if (!existing.includes(name)) await symlink(join(CURRENT_VERSION_LINK, name), join(path, name));
+  for (const name of existing)
+    if (!visible.has(name) && !retained.includes(name))
+      await rm(join(path, name), { recursive: true, force: true });
+}
+
+async function writeVersion(directory: string, { files, gid }: DirectoryContent): Promise<void> {
+  await rm(directory, { recursive: true, force: true });
+  await createDirectories(directory, ".", gid);
+  for (const { path, base64, mode } of files) {
+    const file = join(directory, path);
+    await createDirectories(directory, dirname(path), gid);
+    await writeFile(file, base64, { encoding: "base64", mode: 0o600 });
+    if (gid !== -1) await chown(file, -1, gid);
+    await chmod(file, mode);
+  }
+}
+
+/** Creates `relative` and its parents under `root`, with a mode that the umask does not affect. */
+async function createDirectories(root: string, relative: string, gid: number): Promise<void> {
+  let path = root;
+  for (const name of relative.split("/")) {
+    path = join(path, name);
+    if ((await mkdir(path, { recursive: true })) === undefined) continue;
+    if (gid !== -1) await chown(path, -1, gid);
+    await chmod(path, DIRECTORY_MODE);
+  }
+}

@@ -2,7 +2,7 @@ import type { TaskRow } from "../../model/index.ts";
 import { checkAvailable, hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { acceptsTasks } from "./filters.ts";
-import { isSlotOccupied } from "./identity.ts";
+import { awaitsLowerSlot, isSlotOccupied } from "./identity.ts";
 import { getAssumedRunningUntil } from "./liveness.ts";
 import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
 import { getSlotKey, type Slot, type SlotKey } from "./service-tasks.ts";
@@ -85,8 +85,9 @@ function startReplacement(
   if (serving === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;
   for (const task of slot.outdated) if (!surges || task !== serving) stopOutdatedTask(draft, task);
-  // A slot with an identity gets its task from `planIdentitySlots` once the old one has ended.
-  if (!isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest))))
+  // A slot with an identity that cannot start now gets its task from `planIdentitySlots` later.
+  const isOccupied = isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest)));
+  if (!isOccupied && !awaitsLowerSlot(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");
   return surges;
 }

@@ -1,6 +1,9 @@
 import type { TaskReasonBy, TaskRow, TaskState } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
+import { isPlaced } from "./node-loads.ts";
+import { isUnplaced } from "./place.ts";
+import { isExemptFromUpdate } from "./update-config.ts";
 
 /** Stops a task because the service has another version. */
 export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
@@ -8,6 +11,21 @@ export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
     by: getUpdateCause(draft),
     message: `the service asks for version ${draft.service.specIndex}`,
   });
+}
+
+/**
+ * Stops the waiting tasks of a version that was superseded before it could start. Its dependencies
+ * are no longer checked, so these tasks would otherwise start too early.
+ */
+export function dropSupersededTasks(draft: ServiceDraft): void {
+  if (draft.service.spec.DependsOn === undefined) return;
+  for (const [, slot] of draft.openSlots()) {
+    for (const task of slot.filter(isUnplaced)) {
+      if (draft.isCurrent(task) || isExemptFromUpdate(draft.service, task)) continue;
+      if (!slot.some((other) => other.specIndex === task.specIndex && isPlaced(other)))
+        stopOutdatedTask(draft, task);
+    }
+  }
 }
 
 /** Adds a task of the current version to the slot of an outdated task. */

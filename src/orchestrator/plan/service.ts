@@ -9,6 +9,7 @@ import { enforceFailureLimit } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
 import { placeTasks } from "./place.ts";
 import { planRebalancing } from "./rebalance.ts";
+import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planSchedule } from "./schedule.ts";
@@ -24,9 +25,9 @@ export function planService(draft: ServiceDraft): void {
   planEndpoint(draft);
   if (Suspended === true)
     stopSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
-  else if (isJob) planJobTasks(draft);
-  else planServiceTasks(draft);
-  if (Suspended !== true) {
+  else if (isJob || !stopForRecreate(draft)) {
+    if (isJob) planJobTasks(draft);
+    else planServiceTasks(draft);
     placeTasks(draft);
     planHandover(draft);
   }
@@ -43,8 +44,8 @@ function planJobTasks(draft: ServiceDraft): void {
 }
 
 function planServiceTasks(draft: ServiceDraft): void {
-  if (stopForRecreate(draft)) return;
   const { spec } = draft.service;
+  dropSupersededTasks(draft);
   planRestarts(draft);
   if (spec.Mode.Global === undefined) planReplicas(draft);
   else planGlobal(draft);

@@ -4,6 +4,13 @@ import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { hasEnded, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";
 import type { SwarmView } from "../../../src/server/state/index.ts";
+import { findModelViolation } from "../../unit/orchestrator/chaos/model-invariants.ts";
+import {
+  buildModelServices,
+  completeJobs,
+  findUnconvergedService,
+  MODEL_VOLUMES,
+} from "../../unit/orchestrator/chaos/model-services.ts";
 import { SlotInvariants } from "../../unit/orchestrator/chaos/slot-invariants.ts";
 import { type Behaviour, FakeNode } from "../../unit/orchestrator/support/fake-node.ts";
 import type { SimRandom } from "../engine/random.ts";
@@ -13,6 +20,8 @@ import { type SimCallResult, simulateCall } from "../simulate-call.ts";
 import type { SimServer } from "./sim-server.ts";
 
 const USERS_EVERY_MS = 250;
+const DEPLOY_EVERY_MS = 3_000;
+const MODEL_SERVICES = buildModelServices("").map(({ Name }) => Name);
 const AGENT_EVERY_MS = 100;
 const CALL_TIMEOUT_MS = 5_000;
 /** Longer than an election, so that a server can lead again before its last term has ended. */
@@ -114,6 +123,7 @@ export class SwarmWorkload {
 
   begin(faults: FaultInjector): void {
     faults.every(USERS_EVERY_MS, () => void this.#changeRandomService());
+    faults.every(DEPLOY_EVERY_MS, () => void this.#deployModelServices());
     for (const place of this.#servers) void this.#work(place);
   }
 
@@ -143,7 +153,7 @@ export class SwarmWorkload {
       );
       if (findViolation !== undefined) return findViolation;
     }
-    return findStrayContainer(view, containers);
+    return findUnconvergedService(view, MODEL_SERVICES) ?? findStrayContainer(view, containers);
   }
 
   /** Resolves with whether the leader serves the Engine API. */
@@ -173,6 +183,18 @@ export class SwarmWorkload {
       this.#expected.set(name, [replicas]);
     else if (outcome === "unknown") this.#expected.set(name, [...new Set([...before, replicas])]);
     this.#pending.delete(name);
+  }
+
+  /** Deploys a random version of the services that use budgets, identities and volume objects. */
+  async #deployModelServices(): Promise<void> {
+    const apply = {
+      volumes: MODEL_VOLUMES.map((Name) => ({ Name, Labels: {} })),
+      services: buildModelServices(`app:${this.#random.int(3)}`),
+    };
+    const { outcome } = await this.#call(this.#random.pick(this.#servers), async (backend) =>
+      backend.call("Workload.Apply", { apply, options: WRITE }),
+    );
+    this.#scheduler.trace(`deployed the model services: ${outcome}`);
   }
 
   async #change(
@@ -238,7 +260,8 @@ export class SwarmWorkload {
 
   #checkSlots(): void {
     const view = this.#leader()?.state?.swarm.view();
-    const violation = view && this.#slots.check(view, this.#nodes.values());
+    const violation =
+      view && (this.#slots.check(view, this.#nodes.values()) ?? findModelViolation(view));
     if (violation !== undefined) this.#scheduler.fail("slots", violation);
   }
 
@@ -272,7 +295,14 @@ export class SwarmWorkload {
   #behaviour(): Behaviour {
     const ends = (): "failed" | undefined =>
       this.#injectFailures && this.#random.chance(0.01) ? "failed" : undefined;
-    return { startMs: 50, stopMs: 50, prepares: () => true, starts: () => true, ends };
+    return {
+      startMs: 50,
+      stopMs: 50,
+      prepares: () => true,
+      starts: () => true,
+      ends: completeJobs(200, ends),
+      ready: (_task, ranMs) => ranMs >= 100,
+    };
   }
 
   #call<T>(

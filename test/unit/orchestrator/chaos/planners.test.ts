@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { SwarmChange, TaskRow } from "../../../../src/model/index.ts";
+import { runModelScenario } from "./model-scenario.ts";
 import { runChaosScenario } from "./scenario.ts";
 
 /** Set `SEEDS=200` to run more seeds, or `FIRST=24 SEEDS=24` to replay one. */
@@ -80,4 +81,19 @@ describe("planners under random operations and faults", () => {
       assert.match(violation ?? "none", finds);
     });
   }
+});
+
+describe("planners under random operations on the extended workload model", () => {
+  it("respects budgets, identities, dependencies, volumes and affinity, and converges", {
+    timeout: 300_000,
+  }, async () => {
+    for (let seed = FIRST; seed <= SEEDS; seed++)
+      assert.equal(await runModelScenario(seed), undefined);
+  });
+
+  it("detects an injected bug: a volume that is never bound", async () => {
+    const tamper = (changes: readonly SwarmChange[]) =>
+      changes.filter(({ table }) => table !== "volumes");
+    assert.match((await runModelScenario(1, tamper)) ?? "none", /runs without its volume/);
+  });
 });

@@ -4,7 +4,7 @@ import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.
 import { SchedulerInvariants } from "./invariants.ts";
 import { SlotInvariants } from "./slot-invariants.ts";
 
-const NODES = ["n1", "n2", "n3", "n4", "n5"] as const;
+export const NODES = ["n1", "n2", "n3", "n4", "n5"] as const;
 /** Nodes that always satisfy the placement constraints. */
 const STABLE = new Set(["n1", "n2"]);
 const SECOND = 1e9;
@@ -153,7 +153,7 @@ function applyRandomEvent(swarm: FakeSwarm, random: Random, touched: Set<string>
 }
 
 /** Simulates a power failure, or a network partition during which the node keeps running. */
-function failNode(swarm: FakeSwarm, node: string, dead: boolean): void {
+export function failNode(swarm: FakeSwarm, node: string, dead: boolean): void {
   const fake = swarm.nodes.get(node);
   if (dead) fake?.die();
   else if (fake !== undefined) fake.connected = false;
@@ -161,12 +161,12 @@ function failNode(swarm: FakeSwarm, node: string, dead: boolean): void {
 }
 
 /** Its agent stops in an orderly way, and its containers keep running. */
-function stopAgent(swarm: FakeSwarm, node: string): void {
+export function stopAgent(swarm: FakeSwarm, node: string): void {
   Object.assign(swarm.nodes.get(node) ?? {}, { connected: false });
   swarm.setMemberStatus(node, "left");
 }
 
-function heal(swarm: FakeSwarm, node: string): void {
+export function heal(swarm: FakeSwarm, node: string): void {
   Object.assign(swarm.nodes.get(node) ?? {}, { alive: true, connected: true });
   swarm.setMemberStatus(node, "alive");
   swarm.setNode(node, { Availability: "active" });

@@ -28,7 +28,8 @@ export class SlotInvariants {
         if (dataNode !== task.nodeId)
           return `${name} runs on ${task.nodeId}, but its data is on ${dataNode}`;
         this.#dataNodes.set(slot, dataNode);
-      } else if (task.slot !== 0 && this.#failedOver.has(taskId)) continue;
+      } else if (task.slot !== 0 && this.#failedOver.has(taskId) && !service.spec.Identity)
+        continue;
       if (isStopFirst(service) && occupants.has(slot))
         return `${name} runs twice: tasks ${occupants.get(slot)} and ${taskId}`;
       occupants.set(slot, taskId);
@@ -42,5 +43,6 @@ function hasVolume({ spec }: TaskRow): boolean {
 }
 
 function isStopFirst({ spec }: ServiceRow): boolean {
-  return spec.UpdateConfig?.Order !== "start-first";
+  const { Order, Budget, Recreate } = spec.UpdateConfig ?? {};
+  return Order !== "start-first" && Budget === undefined && Recreate !== true;
 }

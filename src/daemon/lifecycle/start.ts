@@ -120,6 +120,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
         overlay,
         overlayError,
         encryption,
+        createApi: createSwarmService,
       }),
     );
     member = node;

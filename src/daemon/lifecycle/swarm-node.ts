@@ -1,6 +1,6 @@
 import type { Overlay } from "../../agent/network/overlay/index.ts";
 import { TrafficRouter } from "../../agent/network/proxy/index.ts";
-import type { LocalSwarm } from "../../api/docker/index.ts";
+import type { LocalSwarm, SwarmNodeApi } from "../../api/docker/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import {
   type Clock,
@@ -64,6 +64,8 @@ export interface SwarmNodeDeps {
   readonly overlayError: string | undefined;
   /** The data directory's encryption, or `undefined` without a data directory. */
   readonly encryption: DataEncryption | undefined;
+  /** Creates the service behind the Engine API. */
+  readonly createApi: (node: SwarmNode) => SwarmNodeApi;
 }
 
 /** Manages this agent's swarm membership, whether or not it is currently in a swarm. */
@@ -376,6 +378,7 @@ export class SwarmNode implements AsyncDisposable {
         overlay,
         overlayError,
         traffic: this.#traffic,
+        swarm: this.#deps.createApi(this),
       }),
     );
     this.#tasks = tasks;

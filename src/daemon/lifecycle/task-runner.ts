@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Overlay } from "../../agent/network/overlay/index.ts";
 import type { TrafficPath, TrafficRouter } from "../../agent/network/proxy/index.ts";
 import { startRunner } from "../../agent/tasks/index.ts";
+import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
 import { type Logger, pause, type RealPlatform } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
@@ -16,6 +17,7 @@ import { TASK_HANDOVER_POLL_INTERVAL_MS, TASK_HANDOVER_TIMEOUT_MS } from "./limi
 import { LogSender } from "./log-sender.ts";
 import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { TaskRegistrations } from "./registrations.ts";
+import { TaskSocket } from "./task-socket.ts";
 
 export interface TaskRunnerOptions {
   readonly agent: RunningNode | RunningClient;
@@ -31,6 +33,8 @@ export interface TaskRunnerOptions {
   /** The reason why overlay networks are unavailable, if they are. */
   readonly overlayError: string | undefined;
   readonly traffic: TrafficRouter;
+  /** Serves the cluster requests of tasks that mount the Docker socket. */
+  readonly swarm: SwarmNodeApi;
   /**
    * Resolves with the upstream name servers once container DNS is running, or with `undefined` if
    * it could not start.
@@ -107,6 +111,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
   });
   const nameServers = await options.nameServers;
+  const socket = new TaskSocket(scope, { ...options, directory, engineApi: config.engine.api });
   let reconciled = false;
   let ending = false;
   let markDescribed = (): void => undefined;
@@ -126,7 +131,9 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
         // A removed node gets no more routes, so it must not keep serving the old ones.
         if (response.value.node === undefined) traffic.forget();
         else traffic.setLocalTasks(response.value.tasks);
-        return ending ? rejectOnAbort(signal) : response;
+        if (ending) return rejectOnAbort(signal);
+        const value = await socket.redirect(response.value);
+        return ending ? rejectOnAbort(signal) : { ...response, value };
       },
       // Report the agent's name as the host name. It differs from the machine's if several agents
       // share a machine.

@@ -38,6 +38,7 @@ export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { type RecurringOptions, RecurringTask } from "./recurring.ts";
+export { ensureSocketRelay } from "./socket-relay.ts";
 export {
   type StandbyServerOptions,
   startStandbyServer,

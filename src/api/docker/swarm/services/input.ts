@@ -79,3 +79,14 @@ export function usesNewerFields({ method, path, body }: EngineRequest): boolean 
     value,
   );
 }
+
+/** Returns a warning for each field that Docker accepts but that has no effect on a service. */
+export function listIgnoredFields({ TaskTemplate: task }: ServiceSpecInput): readonly string[] {
+  const mounts = task.ContainerSpec?.Mounts ?? [];
+  const isSet = {
+    "TaskTemplate.PluginSpec": task.PluginSpec !== undefined,
+    "TaskTemplate.NetworkAttachmentSpec": task.NetworkAttachmentSpec !== undefined,
+    "Consistency of a mount": mounts.some(({ Consistency = "default" }) => Consistency !== "default"),
+  };
+  return Object.entries(isSet).flatMap(([field, set]) => (set ? [`${field} has no effect`] : []));
+}

@@ -11,7 +11,7 @@ import { internalError } from "../errors.ts";
 import { parseVersionParam } from "../query.ts";
 import { serviceSpec } from "../shapes/service.ts";
 import { applyEdit } from "./edit.ts";
-import { restrictToApiVersion, withPullOptions } from "./input.ts";
+import { listIgnoredFields, restrictToApiVersion, withPullOptions } from "./input.ts";
 import { normalizeServiceSpec } from "./spec.ts";
 
 /** `POST /services/create` */
@@ -22,7 +22,7 @@ export const createService: WriteHandler = async (call) => {
   const created = await control("Service.Create", {
     spec: withPullOptions(input, request.registryAuth),
   });
-  const warnings = [...body.warnings, ...created.warnings];
+  const warnings = [...body.warnings, ...listIgnoredFields(body.value), ...created.warnings];
   return buildResponse(201, { ID: created.id, ...(warnings.length > 0 && { Warnings: warnings }) });
 };
 
@@ -41,7 +41,7 @@ export const updateService: WriteHandler = async (call) => {
     credentialsFrom: parseCredentialsSource(call),
     rollback: parseRollbackTarget(call),
   });
-  const warnings = [...body.warnings, ...updated.warnings];
+  const warnings = [...body.warnings, ...listIgnoredFields(body.value), ...updated.warnings];
   return buildResponse(200, { Warnings: warnings.length === 0 ? null : warnings });
 };
 

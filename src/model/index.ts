@@ -91,6 +91,7 @@ export * from "./workload/routing.ts";
 export * from "./workload/rows.ts";
 export { applyRequestSchema } from "./workload/schemas/objects.ts";
 export { serviceSpecSchema } from "./workload/schemas/service.ts";
+export * from "./workload/service-options.ts";
 export type * from "./workload/spec.ts";
 export * from "./workload/task-features.ts";
 export type * from "./workload/traffic.ts";

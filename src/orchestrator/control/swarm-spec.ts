@@ -1,7 +1,6 @@
-import type { SwarmSpec } from "../../model/index.ts";
+import { parseDurationLabel, type SwarmSpec } from "../../model/index.ts";
 import { RESTART_GRACE_LABEL } from "../plan/index.ts";
 import { badRequest, invalidSpecError } from "./errors.ts";
-import { checkDuration } from "./services/labels.ts";
 
 /** The spec that `docker swarm init` creates without options. */
 export const DEFAULT_SWARM_SPEC: SwarmSpec = {
@@ -29,7 +28,7 @@ export function checkSwarmSpec({ CAConfig, Dispatcher, Labels }: SwarmSpec): voi
   if ((Dispatcher.HeartbeatPeriod ?? 0) < 0)
     throw invalidSpecError("heartbeat time period cannot be a negative duration");
   const grace = Labels[RESTART_GRACE_LABEL];
-  const problem = grace === undefined ? "" : checkDuration(grace.trim());
-  if (problem !== "")
-    throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${problem}`);
+  const parsed = parseDurationLabel(grace ?? "0");
+  if ("error" in parsed)
+    throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${parsed.error}`);
 }

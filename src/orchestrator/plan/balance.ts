@@ -1,7 +1,7 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
+import { getServiceOptions } from "../../model/index.ts";
 import { getSpreadValues } from "./candidates.ts";
 import { findFailingFilter } from "./filters.ts";
-import { getNormalizedLabel, PLACEMENT_LABEL, VOLUMES_LABEL } from "./labels.ts";
 import type { Host } from "./node-loads.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
@@ -19,14 +19,15 @@ export function getUnmovableReason(service: ServiceRow): string | undefined {
   const { spec } = service;
   const { Mode, Labels, TaskTemplate, UpdateConfig } = spec;
   if (Mode.Replicated === undefined) return "it is not replicated";
-  if (Labels[PLACEMENT_LABEL] === "binpack") return "it fills one node after the other on purpose";
+  if (getServiceOptions(Labels).placement === "binpack")
+    return "it fills one node after the other on purpose";
   // A stop-first move would interrupt the only task.
   if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first")
     return "it has one task, and is not updated start-first";
   if (spec.Identity !== undefined) return "its replicas have stable identities";
   if (isStateful(service) || hasPersistentVolumes(TaskTemplate))
     return "its tasks keep data on their nodes";
-  const isCached = getNormalizedLabel(spec, VOLUMES_LABEL) === "cache";
+  const isCached = getServiceOptions(Labels).volumes === "cache";
   const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(
     ({ Type, ReadOnly }) =>
       ((Type === "volume" && !isCached) || Type === "bind") && ReadOnly !== true,

@@ -8,6 +8,7 @@ import type {
   TaskRow,
   VolumeRow,
 } from "../../model/index.ts";
+import { getServiceOptions } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { isSelectable } from "./affinity.ts";
 import { allocateNetwork } from "./allocate-network.ts";
@@ -15,7 +16,6 @@ import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { countContainerRestarts } from "./job-failures.ts";
-import { REBALANCE_LABEL } from "./labels.ts";
 import {
   DEFAULT_TASK_HISTORY,
   LOST_SHUTDOWN_DELAY_MS,
@@ -334,7 +334,7 @@ export class Planner {
 }
 
 function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {
-  return rebalanceAt !== undefined || spec.Labels[REBALANCE_LABEL] === "auto";
+  return rebalanceAt !== undefined || getServiceOptions(spec.Labels).rebalance === "auto";
 }
 
 /** Reports whether a service depends on the readiness or restarts of its tasks at all times. */

@@ -1,7 +1,6 @@
-import { isTaskReady } from "../../model/index.ts";
+import { getServiceOptions, isTaskReady } from "../../model/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { getNormalizedLabel, REBALANCE_LABEL } from "./labels.ts";
 import { DEFAULT_MONITOR_MS, FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { nanosToMs, shouldTaskRun } from "./states.ts";
@@ -15,7 +14,7 @@ import { isUpdating } from "./update-status.ts";
 export function planRebalancing(draft: ServiceDraft): void {
   const { service, planState, context } = draft;
   const requested = service.rebalanceAt !== undefined;
-  if (!requested && getNormalizedLabel(service.spec, REBALANCE_LABEL) !== "auto") return;
+  if (!requested && getServiceOptions(service.spec.Labels).rebalance !== "auto") return;
   if (isUpdating(service)) return;
   const stableAt = getUnmovableReason(service) === undefined ? getStableTime(draft) : context.now;
   // An unstable service is replanned when its tasks change.

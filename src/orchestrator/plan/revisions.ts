@@ -7,7 +7,7 @@ import type {
   TaskRow,
   UpdateStatus,
 } from "../../model/index.ts";
-import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
+import { getServiceOptions } from "../../model/index.ts";
 import { DEFAULT_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
 import { classifySpecChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
@@ -163,7 +163,8 @@ function getPauseRules({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): r
     config?.FailureAction ?? "pause",
     config?.MaxFailureRatio ?? 0,
   ]);
-  return [Labels[CANARY_LABEL], Labels[UPDATE_DEADLINE_LABEL], failureRules];
+  const { canaries, updateDeadlineMs } = getServiceOptions(Labels);
+  return [canaries, updateDeadlineMs, failureRules];
 }
 
 /**

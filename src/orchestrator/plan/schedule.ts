@@ -1,6 +1,6 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
+import { getServiceOptions } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { getNormalizedLabel, OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL } from "./labels.ts";
 import { MAX_OVERLAPPING_RUNS } from "./limits.ts";
 import { hasEnded, shouldTaskRun } from "./states.ts";
 
@@ -12,15 +12,8 @@ interface Schedule {
 }
 
 export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
-  const { Labels } = spec;
-  const expression = Labels[SCHEDULE_LABEL] ?? "";
-  const overlap = getNormalizedLabel(spec, OVERLAP_LABEL);
-  return {
-    scheduled: expression !== "",
-    expression,
-    timeZone: Labels[TIME_ZONE_LABEL] ?? "",
-    overlap: overlap === "allow" || overlap === "replace" ? overlap : "forbid",
-  };
+  const { schedule = "", timeZone = "", overlap = "forbid" } = getServiceOptions(spec.Labels);
+  return { scheduled: schedule !== "", expression: schedule, timeZone, overlap };
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { ServiceRow } from "../../model/index.ts";
+import { getServiceOptions } from "../../model/index.ts";
 import { getAffinityPenalty } from "./affinity.ts";
-import { getNormalizedLabel, PLACEMENT_LABEL } from "./labels.ts";
 import type { Host } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
@@ -30,7 +30,7 @@ const packOrder: NodeRanking = {
  */
 export function getNodeRanking(service: ServiceRow, needs: TaskRequirements): NodeRanking {
   const packs =
-    getNormalizedLabel(service.spec, PLACEMENT_LABEL) === "binpack" &&
+    getServiceOptions(service.spec.Labels).placement === "binpack" &&
     (needs.nanoCpus > 0 || needs.memoryBytes > 0);
   const order = packs ? packOrder : spreadOrder(needs);
   if (needs.affinities.length === 0) return order;

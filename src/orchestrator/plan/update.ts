@@ -1,13 +1,12 @@
-import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
+import { getServiceOptions } from "../../model/index.ts";
 import { hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
 import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
 import type { Slot } from "./service-tasks.ts";
-import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import { isRunning, shouldTaskRun } from "./states.ts";
 import { getUpdateConfig } from "./update-config.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
@@ -122,23 +121,15 @@ function getCanaryLimit(
   { spec, specIndex, promotedIndex, updateStatus }: ServiceRow,
   total: number,
 ): number {
-  const canaries = Number(spec.Labels[CANARY_LABEL] ?? 0);
+  const canaries = getServiceOptions(spec.Labels).canaries ?? 0;
   const applies =
     canaries > 0 &&
     canaries < total &&
     promotedIndex !== specIndex &&
     updateStatus?.state !== "rollback_started";
-  return applies ? Math.floor(canaries) : Number.POSITIVE_INFINITY;
+  return applies ? canaries : Number.POSITIVE_INFINITY;
 }
 
 function getUpdateDeadlineMs({ spec }: ServiceRow): number {
-  const text = spec.Labels[UPDATE_DEADLINE_LABEL];
-  if (text === undefined) return DEFAULT_UPDATE_DEADLINE_MS;
-  try {
-    return nanosToMs(Number(parseDuration(text)));
-  } catch (error) {
-    // The API rejects invalid durations. If one was stored anyway, use the default.
-    if (error instanceof DurationError) return DEFAULT_UPDATE_DEADLINE_MS;
-    throw error;
-  }
+  return getServiceOptions(spec.Labels).updateDeadlineMs ?? DEFAULT_UPDATE_DEADLINE_MS;
 }

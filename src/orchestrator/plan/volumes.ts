@@ -1,4 +1,5 @@
 import {
+  getServiceOptions,
   listContainers,
   type Mount,
   type NodeRow,
@@ -8,7 +9,6 @@ import {
   type VolumeBinding,
 } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { getNormalizedLabel, VOLUMES_LABEL } from "./labels.ts";
 import { getAssumedRunningUntil, hasStarted } from "./liveness.ts";
 import type { Host, NodeLoads, NodeLookup } from "./node-loads.ts";
 import type { Slot } from "./service-tasks.ts";
@@ -50,7 +50,7 @@ export function requiresLocalVolumeNode(
   // Global tasks are already tied to their node.
   if (task.slot === 0 || !mayHaveMounts(task.spec)) return false;
   return (
-    getNormalizedLabel(service.spec, VOLUMES_LABEL) !== "cache" &&
+    getServiceOptions(service.spec.Labels).volumes !== "cache" &&
     listLocalVolumes(task.spec).length > 0
   );
 }

@@ -1,12 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ContainerSpec, ServiceSpec, TaskRow, TaskSpec } from "../../../src/model/index.ts";
-import {
-  CANARY_LABEL,
-  promoteService,
-  SCHEDULE_LABEL,
-  TIME_ZONE_LABEL,
-} from "../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import { promoteService } from "../../../src/orchestrator/plan/index.ts";
 import { classifySpecChange } from "../../../src/orchestrator/plan/spec-changes.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
@@ -232,7 +228,7 @@ for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.e
     });
 
     it("neither resumes a canary update nor pauses a promoted one", async () => {
-      await using swarm = await start({ Labels: { [CANARY_LABEL]: "1" } });
+      await using swarm = await start({ Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } });
       deploy(swarm, "app:2");
       await swarm.run(2_000);
       const [ids, { updateStatus }] = [listTaskIds(swarm), swarm.service("app")];
@@ -255,7 +251,7 @@ for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.e
 
 describe("a paused canary update", () => {
   it("resumes when the canary label is removed", async () => {
-    await using swarm = await start({ Labels: { [CANARY_LABEL]: "1" } });
+    await using swarm = await start({ Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } });
     deploy(swarm, "app:2");
     await swarm.run(2_000);
     swarm.setService("app", { Labels: {} });
@@ -270,8 +266,8 @@ describe("a scheduled job", () => {
     "a new image": (spec) => withContainer(spec, { Image: "app:2" }),
     "more completions": (spec) => ({ ...spec, Mode: { ReplicatedJob: { TotalCompletions: 3 } } }),
     "a schedule that would have been due earlier": (spec) =>
-      withLabel(spec, SCHEDULE_LABEL, "3 * * * * *"),
-    "a new time zone": (spec) => withLabel(spec, TIME_ZONE_LABEL, "Asia/Kolkata"),
+      withLabel(spec, SERVICE_OPTION_LABELS.schedule, "3 * * * * *"),
+    "a new time zone": (spec) => withLabel(spec, SERVICE_OPTION_LABELS.timeZone, "Asia/Kolkata"),
     "the removal of its schedule": (spec) => ({ ...spec, Labels: {} }),
   };
   for (const [name, change] of Object.entries(edits)) {
@@ -279,7 +275,7 @@ describe("a scheduled job", () => {
       it(`is not started by ${name} ${hasRun ? "after" : "before"} its first run`, async () => {
         await using swarm = await start({
           Mode: { ReplicatedJob: {} },
-          Labels: { [SCHEDULE_LABEL]: "0 3 * * *" },
+          Labels: { [SERVICE_OPTION_LABELS.schedule]: "0 3 * * *" },
         });
         if (hasRun) edit(swarm, (spec) => withTask(spec, { ForceUpdate: 1 }));
         await swarm.run(2_500);
@@ -297,7 +293,7 @@ describe("a scheduled job", () => {
   it("does not run on a node that joins between two runs", async () => {
     await using swarm = await start({
       Mode: { GlobalJob: {} },
-      Labels: { [SCHEDULE_LABEL]: "1 * * * * *" },
+      Labels: { [SERVICE_OPTION_LABELS.schedule]: "1 * * * * *" },
     });
     await swarm.run(500);
     swarm.addNode("n2");

@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Labels, TaskRow } from "../../../src/model/index.ts";
-import {
-  OVERLAP_LABEL,
-  SCHEDULE_LABEL,
-  TIME_ZONE_LABEL,
-} from "../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const MINUTE = 60_000;
@@ -84,7 +80,10 @@ describe("a scheduled job", () => {
   async function runs(overlap: string, durationMs: number, minutes: number): Promise<FakeSwarm> {
     const swarm = new FakeSwarm({ behaviour: after(durationMs) });
     swarm.addNode("n1");
-    const labels: Labels = { [SCHEDULE_LABEL]: "* * * * *", [OVERLAP_LABEL]: overlap };
+    const labels: Labels = {
+      [SERVICE_OPTION_LABELS.schedule]: "* * * * *",
+      [SERVICE_OPTION_LABELS.overlap]: overlap,
+    };
     swarm.addService("cron", { Mode: { ReplicatedJob: {} }, Labels: labels });
     await swarm.run(30_000);
     assert.deepEqual(swarm.tasks("cron"), []);
@@ -108,7 +107,10 @@ describe("a scheduled job", () => {
     await using swarm = new FakeSwarm({ behaviour: after(100) });
     swarm.addNode("n1");
     // The test starts at 00:00 UTC, which is 05:30 in Kolkata.
-    const labels = { [SCHEDULE_LABEL]: "31 5 * * *", [TIME_ZONE_LABEL]: "Asia/Kolkata" };
+    const labels = {
+      [SERVICE_OPTION_LABELS.schedule]: "31 5 * * *",
+      [SERVICE_OPTION_LABELS.timeZone]: "Asia/Kolkata",
+    };
     swarm.addService("cron", { Mode: { ReplicatedJob: {} }, Labels: labels });
     await swarm.run(50_000);
     assert.equal(swarm.service("cron").job?.iteration, 0);

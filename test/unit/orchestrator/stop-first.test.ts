@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceMode } from "../../../src/model/index.ts";
-import { shouldTaskRun, UPDATE_DEADLINE_LABEL } from "../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const ONE: ServiceMode = { Replicated: { Replicas: 1 } };
@@ -88,7 +89,10 @@ describe("a stop-first slot", () => {
     await using swarm = new FakeSwarm({ behaviour: { stopMs: 85_000 } });
     swarm.addNode("n1");
     const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { StopGracePeriod: 300e9 } };
-    swarm.addService("app", { TaskTemplate, Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } });
+    swarm.addService("app", {
+      TaskTemplate,
+      Labels: { [SERVICE_OPTION_LABELS.updateDeadlineMs]: "30s" },
+    });
     await swarm.run(500);
     swarm.setService("app", { TaskTemplate: { ...TaskTemplate, ForceUpdate: 1 } });
     await swarm.run(95_000, () => assert(maxContainersPerSlot(swarm) <= 1));

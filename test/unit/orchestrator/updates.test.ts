@@ -1,11 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceSpec, TaskRow } from "../../../src/model/index.ts";
-import {
-  CANARY_LABEL,
-  promoteService,
-  UPDATE_DEADLINE_LABEL,
-} from "../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import { promoteService } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
@@ -132,7 +129,11 @@ describe("rolling updates", () => {
       starts: (task: TaskRow) => getImage(task) !== "stuck:2",
     };
     await using swarm = await startSwarm(
-      web(2, { Order: "start-first" }, { Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } }),
+      web(
+        2,
+        { Order: "start-first" },
+        { Labels: { [SERVICE_OPTION_LABELS.updateDeadlineMs]: "30s" } },
+      ),
       { behaviour },
     );
     swarm.setImage("web", "stuck:2");
@@ -144,7 +145,9 @@ describe("rolling updates", () => {
   });
 
   it("pauses after the canaries until promoted", async () => {
-    await using swarm = await startSwarm(web(4, {}, { Labels: { [CANARY_LABEL]: "1" } }));
+    await using swarm = await startSwarm(
+      web(4, {}, { Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } }),
+    );
     swarm.setImage("web", "web:2");
     await swarm.run(10_000);
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1", "web:2"]);
@@ -156,7 +159,9 @@ describe("rolling updates", () => {
   });
 
   it("stays paused after the canaries when the service is scaled", async () => {
-    await using swarm = await startSwarm(web(4, {}, { Labels: { [CANARY_LABEL]: "1" } }));
+    await using swarm = await startSwarm(
+      web(4, {}, { Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } }),
+    );
     swarm.setImage("web", "web:2");
     await swarm.run(10_000);
     const waiting = swarm.service("web").updateStatus;

@@ -1,11 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Mount, ServiceSpec, SwarmExplanation, TaskSpec } from "../../../src/model/index.ts";
-import {
-  omitStoreMetadata,
-  shouldTaskRun,
-  VOLUMES_LABEL,
-} from "../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import { omitStoreMetadata, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { FakeSwarmOptions } from "./support/fake-swarm.ts";
 
@@ -257,7 +254,7 @@ describe("failover of a slot with a mount", () => {
     it(`${moves ? "reschedules" : "does not reschedule"} the task for ${name}`, async () => {
       await using swarm = await startDatabase({
         TaskTemplate: template("db:1", {}, mount),
-        Labels: label === undefined ? {} : { [VOLUMES_LABEL]: label },
+        Labels: label === undefined ? {} : { [SERVICE_OPTION_LABELS.volumes]: label },
       });
       swarm.nodes.get("n1")?.die();
       swarm.setMemberStatus("n1", "failed");

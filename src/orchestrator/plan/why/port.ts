@@ -6,13 +6,13 @@ import type {
   SwarmExplanation,
   TaskRow,
 } from "../../../model/index.ts";
+import { getServiceOptions, SERVICE_OPTION_LABELS } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { MAX_NAMED_NODES } from "../limits.ts";
 import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
 import { explainPlacement } from "./explain.ts";
 
 /** Label of a service whose ports are open only on nodes with a task. */
-const LOCAL = "kvorum.publish.local";
 
 export interface PortQuery {
   readonly service: ServiceRow;
@@ -126,10 +126,10 @@ function summarizePort(
   const here = node?.description?.Hostname || node?.id;
   const at = `Port ${PublishedPort ?? port.TargetPort}`;
   const isHostMode = port.PublishMode === "host";
-  if (isHostMode || service.spec.Labels[LOCAL]?.trim().toLowerCase() === "true") {
+  if (isHostMode || getServiceOptions(service.spec.Labels).publishLocally === true) {
     const why = isHostMode
       ? "it is published with mode=host"
-      : `the service has the label ${LOCAL}`;
+      : `the service has the label ${SERVICE_OPTION_LABELS.publishLocally}`;
     const nodes = [...new Set(backends.map((task) => task.node))];
     if (here !== undefined && nodes.includes(here))
       return `${at} of ${here} leads to the task there alone, since ${why}`;

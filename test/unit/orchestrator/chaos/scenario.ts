@@ -1,5 +1,6 @@
 import type { ServiceSpec } from "../../../../src/model/index.ts";
-import { REBALANCE_LABEL, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
+import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { SchedulerInvariants } from "./invariants.ts";
 import { SlotInvariants } from "./slot-invariants.ts";
@@ -38,7 +39,7 @@ function spec(
 
 const SERVICES: Readonly<Record<string, Partial<ServiceSpec>>> = {
   plain: spec("stop-first"),
-  smooth: spec("start-first", {}, { Labels: { [REBALANCE_LABEL]: "auto" } }),
+  smooth: spec("start-first", {}, { Labels: { [SERVICE_OPTION_LABELS.rebalance]: "auto" } }),
   picky: spec("stop-first", { Placement: { Constraints: [SSD] } }),
   large: spec("stop-first", { Resources: { Reservations: { MemoryBytes: 3 * 2 ** 30 } } }),
   port: spec(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SCHEDULE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
 import { ApiSwarm, minimalService } from "./support.ts";
 
 const Labels = Object.fromEntries(
@@ -66,7 +66,7 @@ describe("the API", () => {
     await using swarm = new ApiSwarm();
     const job = minimalService("job", {
       Mode: { ReplicatedJob: {} },
-      Labels: { [SCHEDULE_LABEL]: "0 3 31 2 *" },
+      Labels: { [SERVICE_OPTION_LABELS.schedule]: "0 3 31 2 *" },
     });
     assert.match(
       String((await swarm.requestOk("POST /services/create", job))["Warnings"]),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RebalancePlan, ServiceSpec } from "../../../../src/model/index.ts";
-import { CANARY_LABEL, REBALANCE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 const SECOND = 1e9;
@@ -54,7 +54,7 @@ describe("rebalancing", () => {
   it("rebalances automatically only the services that opt in", async () => {
     await using swarm = await createUnbalancedSwarm();
     swarm.addService("auto", {
-      Labels: { [REBALANCE_LABEL]: "auto" },
+      Labels: { [SERVICE_OPTION_LABELS.rebalance]: "auto" },
       Mode: { Replicated: { Replicas: 4 } },
     });
     await swarm.run(1_000);
@@ -113,7 +113,7 @@ describe("POST /services/*/promote", () => {
       Monitor: SECOND,
     } as const;
     swarm.addService("web", {
-      Labels: { [CANARY_LABEL]: "1" },
+      Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" },
       UpdateConfig,
       Mode: { Replicated: { Replicas: 3 } },
     });

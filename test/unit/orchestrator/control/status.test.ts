@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceMode } from "../../../../src/model/index.ts";
-import { omitStoreMetadata, SCHEDULE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 /** Each mode runs one task on each of two nodes, and at most one per node. */
@@ -103,7 +104,7 @@ describe("a node that is down", () => {
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("app", {
       Mode: { GlobalJob: {} },
-      Labels: { [SCHEDULE_LABEL]: "*/2 * * * * *" },
+      Labels: { [SERVICE_OPTION_LABELS.schedule]: "*/2 * * * * *" },
     });
     await swarm.run(3_000);
     swarm.setMemberStatus("n2", "failed");

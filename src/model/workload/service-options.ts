@@ -1,0 +1,107 @@
+import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import type { Labels } from "./spec.ts";
+
+/** The label of each service option. Docker's API has no fields for them, so labels carry them. */
+export const SERVICE_OPTION_LABELS = {
+  placement: "kvorum.placement",
+  rebalance: "kvorum.rebalance",
+  volumes: "kvorum.volumes",
+  canaries: "kvorum.update.canary",
+  updateDeadlineMs: "kvorum.update.deadline",
+  schedule: "kvorum.schedule",
+  timeZone: "kvorum.schedule.timezone",
+  overlap: "kvorum.schedule.overlap",
+  drainMs: "kvorum.publish.drain",
+  proxyProtocol: "kvorum.publish.proxy-protocol",
+  publishLocally: "kvorum.publish.local",
+} as const satisfies Record<keyof ServiceOptions, string>;
+
+/** The options of a service. An option is absent if its label is absent or invalid. */
+export interface ServiceOptions {
+  readonly placement?: "spread" | "binpack";
+  /** `auto` moves tasks to less loaded nodes, for example when a node joins. */
+  readonly rebalance?: "auto" | "off";
+  /** `cache`: the local volumes are disposable and do not bind slots to nodes. */
+  readonly volumes?: "data" | "cache";
+  /** How many tasks an update replaces before it waits to be promoted. */
+  readonly canaries?: number;
+  /** How long a new task may take to start during an update. */
+  readonly updateDeadlineMs?: number;
+  /** When a job runs: a cron expression, such as `0 3 * * *`. */
+  readonly schedule?: string;
+  /** The time zone of the schedule, such as `Europe/Paris`. */
+  readonly timeZone?: string;
+  /** What to do when a run is due while the previous one is active. */
+  readonly overlap?: "forbid" | "allow" | "replace";
+  /** How long a stopping task may take to finish in-flight requests. */
+  readonly drainMs?: number;
+  /** Sends the client's address to tasks with the PROXY protocol. */
+  readonly proxyProtocol?: "v1" | "v2";
+  /** Opens the ports only on nodes that run a task, and forwards only to local tasks. */
+  readonly publishLocally?: boolean;
+}
+
+/** A label's value, or the reason why it is invalid. */
+export type ParsedLabel<T> = { readonly value: T } | { readonly error: string };
+
+type Option = keyof ServiceOptions;
+
+const PARSERS: {
+  readonly [O in Option]-?: (text: string) => ParsedLabel<Required<ServiceOptions>[O]>;
+} = {
+  placement: (text) => parseWord(text, "spread", "binpack"),
+  rebalance: (text) => parseWord(text, "auto", "off"),
+  volumes: (text) => parseWord(text, "data", "cache"),
+  canaries: (text) =>
+    /^\s*\d+\s*$/.test(text) ? { value: Number(text) } : { error: "expected a number of tasks" },
+  updateDeadlineMs: parseDurationLabel,
+  schedule: (value) => ({ value }),
+  timeZone: (value) => ({ value }),
+  overlap: (text) => parseWord(text, "forbid", "allow", "replace"),
+  drainMs: parseDurationLabel,
+  proxyProtocol: (text) => parseWord(text, "v1", "v2"),
+  publishLocally: (text) => {
+    const word = parseWord(text, "true", "false");
+    return "error" in word ? word : { value: word.value === "true" };
+  },
+};
+
+const OPTIONS = Object.keys(SERVICE_OPTION_LABELS) as readonly Option[];
+/** The planner and the proxy read options in their hot paths, and stored labels never change. */
+const cache = new WeakMap<Labels, ServiceOptions>();
+
+/** Returns the options that a service's labels set. */
+export function getServiceOptions(labels: Labels): ServiceOptions {
+  const cached = cache.get(labels);
+  if (cached !== undefined) return cached;
+  const entries = OPTIONS.flatMap((option) => {
+    const text = labels[SERVICE_OPTION_LABELS[option]];
+    const parsed = text === undefined ? undefined : PARSERS[option](text);
+    return parsed !== undefined && "value" in parsed ? [[option, parsed.value] as const] : [];
+  });
+  const options: ServiceOptions = Object.fromEntries(entries);
+  cache.set(labels, options);
+  return options;
+}
+
+/** Parses one label. Returns `undefined` if it does not set an option. */
+export function parseOptionLabel(label: string, text: string): ParsedLabel<unknown> | undefined {
+  const option = OPTIONS.find((name) => SERVICE_OPTION_LABELS[name] === label);
+  return option && PARSERS[option](text);
+}
+
+/** Parses a non-negative duration, and returns it in milliseconds. */
+export function parseDurationLabel(text: string): ParsedLabel<number> {
+  try {
+    const value = parseDurationMs(text.trim());
+    return value < 0 ? { error: "it must not be negative" } : { value };
+  } catch (error) {
+    if (error instanceof DurationError) return { error: "expected a duration, such as 30s or 5m" };
+    throw error;
+  }
+}
+
+function parseWord<W extends string>(text: string, ...words: readonly W[]): ParsedLabel<W> {
+  const value = words.find((word) => word === text.trim().toLowerCase());
+  return value === undefined ? { error: `expected ${words.join(" or ")}` } : { value };
+}

@@ -97,6 +97,27 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     await succeed(compose("down"));
   });
 
+  it("fails if an update is rolled back", async () => {
+    const deploy = { update_config: { failure_action: "rollback" } };
+    const release = (script: string) =>
+      define("back", {
+        services: {
+          app: shell(script, {
+            deploy,
+            healthcheck: { test: "test -e back.$$V", interval: "200ms" },
+            environment: { V: script.length },
+          }),
+        },
+      });
+    const good = "touch back.$V; exec sleep 1000";
+    await succeed(release(good)("up", "--wait"));
+    const { code, err } = await release("exit 1")("up", "--wait");
+    assert.equal(code, 1);
+    assert.match(err, /back_app was rolled back/);
+    await succeed(release(good)("up", "--wait"));
+    await succeed(release(good)("down"));
+  });
+
   it("rolls out a changed secret, and retains only the previous version", async () => {
     const compose = define("rotate", {
       services: {

@@ -80,6 +80,12 @@ function addDifferences(stack: Project, compose: Project | undefined): readonly 
   for (const [key, service] of Object.entries(stack.document.services ?? {})) {
     const other = getEntry(compose?.document.services, key);
     if (other !== undefined) compareService(service, other, stack.warnings, diagnostics);
+    for (const field of ["environment", "hostname", "volumes"] as const)
+      if (JSON.stringify(service[field] ?? "").includes("{{"))
+        diagnostics.warn(
+          locate(service, field),
+          "{{…}} is a template; docker compose would take it literally",
+        );
     for (const field of ["command", "entrypoint"] as const)
       if (service[field]?.length === 0)
         diagnostics.warn(

@@ -122,7 +122,9 @@ export function withRequired<K extends string, T extends { readonly [P in K]?: u
 function getEntries(value: YamlValue): ReadonlyMap<string, YamlValue> {
   if (value.kind === "empty") return new Map();
   if (value.kind === "map") return value.entries;
-  throw createComposeError(value.at, `must be a mapping, not ${describeKind(value)}`);
+  const [, key, text] = (value.kind === "text" && /^([\w-]+):(\S+)$/.exec(value.text)) || [];
+  const advice = key === undefined ? "" : `; did you mean "${key}: ${text}"?`;
+  throw createComposeError(value.at, `must be a mapping, not ${describeKind(value)}${advice}`);
 }
 
 function getKeyOrigin({ at, tag }: YamlValue): KeyOrigin {

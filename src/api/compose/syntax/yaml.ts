@@ -32,8 +32,19 @@ export type YamlValue = { readonly at: Location; readonly tag?: MergeTag } & (
 
 /** Unquoted scalars that YAML treats as null. */
 const NULLS = new Set(["", "~", "null", "Null", "NULL"]);
-/** Matches a line such as `build:.`, whose colon lacks the space that makes it a key. */
-const MISSING_SPACE = /^(\s*[A-Za-z_][\w-]*:)(\S.*)$/;
+/** Lines that are a likely cause of a syntax error, such as `build:.` or `80:80`. */
+const TYPOS = [
+  {
+    pattern: /^(\s*[A-Za-z_][\w-]*:)(\S.*)$/,
+    replacement: "$1 $2",
+    problem: "missing space after the colon",
+  },
+  {
+    pattern: /^(\s*)-?("?[\d./~]\S*[^\s:])\s*$/,
+    replacement: "$1- $2",
+    problem: 'a list item starts with "- "',
+  },
+];
 /** Number of such lines that are repaired, each at the cost of parsing the file again. */
 const MAX_REPAIRS = 10;
 
@@ -73,10 +84,12 @@ function parseWithRepairs(
     if (error === undefined) return { documents, lines };
     if (error.code === "RESOURCE_EXHAUSTION") throw new RangeError(error.message);
     const at = { file, line: lines.linePos(error.pos[0]).line, path: "" };
-    const [, key, value] = MISSING_SPACE.exec(source[at.line - 1] ?? "") ?? [];
-    if (key === undefined || repairs === MAX_REPAIRS) throw createComposeError(at, error.message);
-    source[at.line - 1] = `${key} ${value}`;
-    diagnostics.error(at, `missing space after the colon; did you mean "${key.trim()} ${value}"?`);
+    const line = source[at.line - 1] ?? "";
+    const typo = TYPOS.find(({ pattern }) => pattern.test(line));
+    if (typo === undefined || repairs === MAX_REPAIRS) throw createComposeError(at, error.message);
+    const repaired = line.replace(typo.pattern, typo.replacement);
+    source[at.line - 1] = repaired;
+    diagnostics.error(at, `${typo.problem}; did you mean ${JSON.stringify(repaired.trim())}?`);
   }
 }
 

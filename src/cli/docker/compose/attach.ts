@@ -1,6 +1,7 @@
 // The foreground mode of `compose up`.
 import { pause } from "../../../api/client/index.ts";
 import { isTaskLive, type Project } from "../../../api/compose/index.ts";
+import { realClock } from "../../../lib/platform/index.ts";
 import type { ApplyRequest, TaskRow } from "../../../model/index.ts";
 import type { Flags } from "../../flags.ts";
 import type { DockerCommandContext } from "../command.ts";
@@ -50,7 +51,8 @@ export async function attachToProject(
       await pause(POLL_INTERVAL_MS);
       code = interrupts > 0 ? INTERRUPTED : getExitCode(call, await readStates());
     }
-    await stopServices(call, request, () => interrupts > 1);
+    const deadline = realClock.now() + flags.int("timeout", Number.POSITIVE_INFINITY) * 1000;
+    await stopServices(call, request, () => interrupts > 1 || realClock.now() >= deadline);
     await pause(LOG_DRAIN_MS);
     return code;
   } finally {

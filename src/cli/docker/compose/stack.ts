@@ -63,6 +63,10 @@ export async function deployStack(
     sendsAuth: flags.bool("with-registry-auth"),
     deployed: new Map(deployed.map(summarizeService)),
   });
+  if (flags.bool("with-registry-auth"))
+    for (const { reference, registryAuth } of images.values())
+      if (registryAuth === undefined)
+        terminal.error(`No login for the registry of ${reference}: nodes pull it without one`);
   const wanted = new Set(workload.services.map(({ spec }) => spec.Name));
   const unwanted = deployed
     .map((row) => getStringAt(row, "Spec.Name"))

@@ -7,7 +7,7 @@ import {
   translateProject,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { ApplyRequest } from "../../../model/index.ts";
+import type { ApplyRequest, NamespaceContents } from "../../../model/index.ts";
 import type { Flags } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
@@ -74,6 +74,23 @@ const FLAGS: readonly DockerFlag[] = [
   },
   { name: "attach", kind: "strings", help: "Follow the logs of only these services" },
   { name: "no-attach", kind: "strings", help: "Do not follow the logs of these services" },
+  {
+    name: "attach-dependencies",
+    kind: "bool",
+    help: "Accepted for compatibility; the logs of dependencies are always followed",
+  },
+  {
+    name: "renew-anon-volumes",
+    short: "V",
+    kind: "bool",
+    help: "Accepted for compatibility; every task has new anonymous volumes",
+  },
+  {
+    name: "timeout",
+    short: "t",
+    kind: "int",
+    help: "Seconds to wait for the tasks to stop when the command ends",
+  },
   { name: "timestamps", kind: "bool", help: "Show timestamps" },
   { name: "yes", short: "y", kind: "bool", help: "Accepted for compatibility; nothing prompts" },
 ];
@@ -109,7 +126,7 @@ export const composeUp: DockerCommand = {
     const isQuiet = flags.string("progress") === "quiet";
     const terminal = isQuiet ? { ...call.terminal, print: () => undefined } : call.terminal;
     const project = await loadProjectFromFlags(call);
-    const request = await deployProject({ ...call, terminal }, project);
+    const { request, before } = await deployProject({ ...call, terminal }, project);
     if (flags.bool("dry-run") || flags.bool("no-start")) return 0;
     const cleanup = planCleanup(project.name, await readNamespace(api, project.name));
     if (cleanup.remove?.length) printChanges(terminal, await applyRequest(api, cleanup));
@@ -117,6 +134,7 @@ export const composeUp: DockerCommand = {
       return attachToProject(call, project, request);
     return waitForServices(api, terminal, {
       project: project.name,
+      before,
       services: (request.services ?? []).map(({ Name }) => Name),
       goal: flags.bool("wait") ? "ready" : "started",
       timeoutMs: flags.int("wait-timeout", 0) * 1000,
@@ -124,8 +142,11 @@ export const composeUp: DockerCommand = {
   },
 };
 
-/** Builds and resolves the images, applies the project in one request, and returns that request. */
-async function deployProject(call: DockerCommandContext, project: Project): Promise<ApplyRequest> {
+/** Builds and resolves the images, and applies the project in one request. */
+async function deployProject(
+  call: DockerCommandContext,
+  project: Project,
+): Promise<{ readonly request: ApplyRequest; readonly before: NamespaceContents }> {
   const { api, flags, terminal, args } = call;
   const isDryRun = flags.bool("dry-run");
   const [, resolve] =
@@ -190,7 +211,7 @@ async function deployProject(call: DockerCommandContext, project: Project): Prom
     await applyRequest(api, { ...request, dryRun: isDryRun }, workload),
     isDryRun,
   );
-  return request;
+  return { request, before: current };
 }
 
 function parseScale(flags: Flags, project: Project): ReadonlyMap<string, number> {

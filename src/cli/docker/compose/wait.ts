@@ -13,6 +13,8 @@ const BLOCKED_GRACE_MS = 1_500;
 
 interface WaitOptions {
   readonly project: string;
+  /** The project before the deployment. */
+  readonly before: NamespaceContents;
   /** Names of the services in the cluster. */
   readonly services: readonly string[];
   readonly goal: "started" | "ready";
@@ -50,6 +52,12 @@ export async function waitForServices(
         terminal.print(`Service ${row.spec.Name} ${state === "ready" ? "is running" : state}`);
       reported.set(row.id, state);
     }
+    const reverted = states.find(({ row }) => isRolledBack(row, options.before));
+    if (reverted !== undefined) {
+      const { spec, updateStatus } = reverted.row;
+      terminal.error(`Service ${spec.Name} was rolled back: ${updateStatus?.message}`);
+      return 1;
+    }
     const failed = states.find((each) => hasFailed(each, states, goal));
     if (failed !== undefined) {
       const hint = `see kvorum compose logs ${getServiceKey(failed.row)}`;
@@ -70,6 +78,15 @@ export async function waitForServices(
     }
     await pause(POLL_INTERVAL_MS);
   }
+}
+
+/** Reports whether this deployment's update was rolled back, as opposed to an earlier one. */
+function isRolledBack({ id, updateStatus }: ServiceRow, before: NamespaceContents): boolean {
+  const earlier = before.services.find((row) => row.id === id)?.updateStatus;
+  return (
+    updateStatus?.state.startsWith("rollback") === true &&
+    updateStatus.startedAt !== earlier?.startedAt
+  );
 }
 
 function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"]): boolean {

@@ -271,6 +271,12 @@ describe("errors", () => {
 
   for (const [title, file, expected] of [
     ["a duplicate key", app("user: a", "user: b"), /^compose.yaml:5: .*already defined on line 4$/],
+    [
+      "an unindented port",
+      "ports:\n80:80\nbuild:.\nx: y",
+      /:2: .*"- 80:80"\?\n.*:3: .*"build: \."/s,
+    ],
+    ["a lone key without a space", "services:\n  app:\n    build:.", /:2: .*"build: \."\?$/],
     ["a missing anchor", app("user: *a"), /^compose.yaml:4: .*no anchor &a/],
     [
       "a required variable",

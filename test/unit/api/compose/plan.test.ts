@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planUp } from "../../../../src/api/compose/index.ts";
+import { app, getContainer, getSpec, getWarnings, readCompose, readStack } from "./support.ts";
+
+const EMPTY = {
+  networks: [],
+  secrets: [],
+  configs: [],
+  volumes: [],
+  services: [],
+  routes: [],
+  tasks: [],
+};
+const CLUSTER = { current: EMPTY, localNode: { id: "n1", name: "h1" }, nodeCount: 3 };
+
+describe("translation", () => {
+  for (const [line, order] of [
+    ["ports: ['80:80']", "start-first"],
+    ["volumes: ['/var/run/docker.sock:/s', '/etc:/e:ro', /anonymous]", "start-first"],
+    ["volumes: ['data:/data']", "stop-first"],
+    ["volumes: ['/data:/data']", "stop-first"],
+    ["ports: [{ target: 80, published: 80, mode: host }]", "stop-first"],
+    ["network_mode: host", "stop-first"],
+    ["deploy: { update_config: { order: stop-first } }", "stop-first"],
+  ] as const)
+    it(`updates ${order} with ${line}`, async () => {
+      const { UpdateConfig } = getSpec(await readCompose(`${app(line)}volumes: { data: }`));
+      assert.equal(UpdateConfig?.Order ?? "stop-first", order);
+    });
+
+  it("turns links and container_name into aliases, and links into dependencies", async () => {
+    const workload = await readCompose(
+      `${app("links: ['mysql:db']")}  mysql: { image: m, container_name: sql }`,
+    );
+    assert.deepEqual(getSpec(workload, "mysql").TaskTemplate.Networks?.[0]?.Aliases, [
+      "db",
+      "sql",
+      "mysql",
+    ]);
+    assert.deepEqual(getSpec(workload).DependsOn, [
+      { Service: "shop_mysql", Condition: "started" },
+    ]);
+  });
+
+  it("turns a bridge with a dotted name into a valid overlay network", async () => {
+    const { networks } = await readStack(
+      `${app("networks: [a.b]")}networks: { a.b: { driver: bridge } }`,
+    );
+    assert.match(
+      networks.map(({ spec }) => `${spec.Name} ${spec.Driver}`).join(),
+      /^shop_a-b-\w+ overlay$/,
+    );
+  });
+
+  it("expands templates only in a stack, which warns about the difference", async () => {
+    const file = app("hostname: '{{.Node.Hostname}}'");
+    assert.equal(getContainer(await readCompose(file)).Expansion, "none");
+    const stack = await readStack(file);
+    assert.equal(getContainer(stack).Expansion, undefined);
+    assert.match(getWarnings(stack), /compose.yaml:4: .*is a template/);
+  });
+});
+
+describe("planUp", () => {
+  it("gives services that mount the same volume one volume object", async () => {
+    const file = `${app("volumes: ['v:/a']")}  b: { image: b, volumes: ['v:/b'] }\nvolumes: { v: }`;
+    const { request } = planUp(await readCompose(file), CLUSTER);
+    assert.deepEqual(
+      request.volumes?.map(({ LocalName }) => LocalName),
+      ["shop_v"],
+    );
+    assert.deepEqual(
+      request.services?.map(({ TaskTemplate }) => TaskTemplate.Volumes?.[0]?.Persistent?.Name),
+      ["shop_v", "shop_v"],
+    );
+  });
+
+  it("pins a service with an unpushed image or a project directory to the local node", async () => {
+    const file = `${app("build: .")}  b: { image: b, volumes: ['./b:/b'] }\n  c: { image: c, volumes: ['/c:/c'] }`;
+    const images = new Map([["app", { reference: "idle:1", localId: "sha256:1" }]]);
+    const plan = planUp(await readCompose(file), { ...CLUSTER, images });
+    assert.deepEqual(
+      plan.request.services?.map(({ TaskTemplate }) => TaskTemplate.Placement?.Constraints),
+      [["node.id==n1"], ["node.id==n1"], undefined],
+    );
+    assert.deepEqual(
+      plan.warnings.map(({ line }) => line),
+      [4, 5],
+    );
+  });
+});

@@ -2,7 +2,7 @@ import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { TaskState, TaskStatus } from "../../model/index.ts";
+import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/index.ts";
 import { formatExitError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
@@ -257,12 +257,7 @@ export class TaskController {
 
   /** Deregisters the task and drains its traffic before it is stopped. */
   async #drain(): Promise<void> {
-    const { ports, networks, spec } = this.#work.task;
-    const isRoutable =
-      this.#status.state === "running" &&
-      (networks.length > 0 ||
-        spec.Namespace !== undefined ||
-        ports.some(({ PublishMode }) => PublishMode !== "host"));
+    const isRoutable = this.#status.state === "running" && mayReceiveTraffic(this.#work.task);
     await Promise.all([
       this.#deregister(),
       isRoutable ? this.#options.registrations.retire(this.#work.task) : undefined,

@@ -244,3 +244,19 @@ describe("an engine outage", () => {
     assert.deepEqual([swarm.running(id), swarm.tasks(id).length], [["1@n1"], 1]);
   });
 });
+
+describe("a task with newer options", () => {
+  const restricted = { ContainerSpec: { Image: "web", Privileges: { NoNewPrivileges: true } } };
+
+  it("waits until a node's agent is recent enough to apply them", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    await report(swarm, "n1", { FeatureLevel: 0 });
+    const id = await createService(swarm, restricted);
+    const plainId = await createService(swarm, CONTAINER, { Name: "plain" });
+    await swarm.run(1_000);
+    assert.deepEqual([swarm.running(id), swarm.running(plainId)], [[], ["1@n1"]]);
+    await report(swarm, "n1", { FeatureLevel: 1 });
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running(id), ["1@n1"]);
+  });
+});

@@ -73,6 +73,34 @@ function summary({ tasks, secrets }: Assignments): readonly string[] {
 }
 
 describe("assignment deltas", () => {
+  it("follows secrets that tasks refer to by name, and volumes that are bound to the node", async () => {
+    const { fixture, read } = createFixture();
+    const next = createSeededRandom(11);
+    const toVersions = ({ secrets, volumes = [] }: Assignments): readonly string[] =>
+      [...secrets, ...volumes].map(({ id, modifyIndex }) => `${id} ${modifyIndex}`).sort();
+    let delivered = 0;
+    for (let step = 0; step < 1_500; step++) {
+      const name = `d${next(3)}`;
+      const EnvSources = ["s0", name].map((Name) => ({ Name: "", Data: { Kind: "secret", Name } }));
+      const row = { id: name, spec: { Name: name, Labels: {}, Entries: {} } };
+      const bound = { ...row, id: `v${name}`, binding: { nodeId: `n${1 + next(2)}` } };
+      const changes: readonly SwarmChange[] = [
+        task(`t${next(3)}`, { nodeId: `n${1 + next(2)}`, specIndex: step, spec: { ForceUpdate: 0, ContainerSpec: { EnvSources } } as never }),
+        { table: "secrets", seen: undefined, put: row },
+        { table: "secrets", seen: undefined, delete: name },
+        { table: "volumes", seen: undefined, put: bound as never },
+      ];
+      const before = fixture.store.swarm.assignments("n1");
+      fixture.write(changes.filter(() => next(3) === 0));
+      const { value, index } = fixture.store.swarm.assignments("n1");
+      if (index === before.index) assert.deepEqual(toVersions(value), toVersions(before.value));
+      if (next(2) === 0) assert.deepEqual(toVersions(await read()), toVersions(value), `step ${step}`);
+      assert(!value.secrets.some(({ id }) => id === "s0"), "a secret without entries was sent");
+      delivered += value.secrets.length;
+    }
+    assert(delivered > 100);
+  });
+
   for (const takesDeltas of [true, false]) {
     it(`stay consistent with the store after random changes when the server ${takesDeltas ? "supports" : "does not support"} deltas`, async () => {
       const { fixture, sent, read } = createFixture({ takesDeltas });

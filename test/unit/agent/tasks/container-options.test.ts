@@ -1,0 +1,126 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
+import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
+import { checkRestrictions, resolveUser } from "../../../../src/agent/tasks/docker/restrictions.ts";
+import { expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
+import { getTaskFields } from "../../../../src/agent/tasks/task-data.ts";
+import type { ContainerSpec, NodeDescription } from "../../../../src/model/index.ts";
+import { task } from "./servers.ts";
+import { dataRow, supervisedTask } from "./supervised.ts";
+
+const NOTHING = { secrets: [], configs: [], networks: [] };
+
+describe("the engine's container settings", () => {
+  it("include the restrictions, swap and host addresses of a single container", () => {
+    const spec: ContainerSpec = {
+      OomScoreAdj: 500,
+      Devices: [{ Source: "/dev/a", Target: "/dev/b", Permissions: "r" }],
+      Privileges: {
+        NoNewPrivileges: true,
+        Seccomp: { Mode: "custom", Profile: btoa("{}") },
+        AppArmor: { Mode: "disabled" },
+      },
+    };
+    const row = supervisedTask(
+      { PidMode: "host", Resources: { Limits: { MemoryBytes: 100 }, SwapBytes: 20 } },
+      {
+        ports: [
+          { TargetPort: 80, PublishedPort: 8080, PublishMode: "host", HostIp: "127.0.0.1" },
+          { TargetPort: 81, PublishedPort: 8081, PublishMode: "ingress", HostIp: "127.0.0.1" },
+        ],
+      },
+    );
+    const attachments = { mode: undefined, endpoints: [], nameServers: undefined };
+    const { HostConfig } = buildContainerConfig({ task: row, assigned: NOTHING }, { spec, mounts: { Mounts: [] }, attachments });
+    assert.deepEqual(HostConfig, {
+      Devices: [{ PathOnHost: "/dev/a", PathInContainer: "/dev/b", CgroupPermissions: "r" }],
+      SecurityOpt: ["seccomp={}", "apparmor=unconfined", "no-new-privileges"],
+      Memory: 100,
+      MemorySwap: 120,
+      OomScoreAdj: 500,
+      PidMode: "host",
+      PortBindings: {
+        "80/tcp": [{ HostIp: "127.0.0.1", HostPort: "8080" }],
+        "81/tcp": [{ HostIp: "", HostPort: "" }],
+      },
+      Ulimits: [],
+      Mounts: [],
+    });
+  });
+
+  it("are rejected if the engine would ignore a restriction of any container", () => {
+    const { spec } = supervisedTask({
+      Resources: { SwapBytes: 0 },
+      Sidecars: [{ Privileges: { Seccomp: { Mode: "default" } } }],
+    });
+    checkRestrictions(spec, { SecurityOptions: ["name=seccomp,profile=builtin"], SwapLimit: true });
+    assert.throws(
+      () => checkRestrictions(spec, { SecurityOptions: [], SwapLimit: false }),
+      /does not support a default seccomp profile or swap limits/,
+    );
+  });
+
+  it("accept only a numeric user other than root with RunAsNonRoot", () => {
+    const resolve = (User: string, imageUser = "") => resolveUser({ User, RunAsNonRoot: true }, imageUser);
+    assert.deepEqual([resolve("", "10"), resolve("7:0"), resolve(":5", "10:10")], ["10", "7:0", "10:5"]);
+    for (const user of ["", "0", "00:5", ":5", "root", "www"])
+      assert.throws(() => resolve(user), /must not run as root/, user);
+  });
+});
+
+describe("pull secrets", () => {
+  const auths = {
+    "https://index.docker.io/v1/": { auth: btoa("hub:a:b") },
+    "registry.invalid": { username: "host" },
+    "registry.invalid/team": { username: "team" },
+    "*.mirror.invalid": { username: "mirror" },
+  };
+  const secrets = [dataRow("login", { ".dockerconfigjson": JSON.stringify({ auths }) })];
+  const PullSecrets = [{ Kind: "secret", Name: "absent" }, { Kind: "secret", Name: "login" }] as const;
+  const cases = [
+    ["busybox", "hub"],
+    ["registry.invalid/team/app:1", "team"],
+    ["registry.invalid/teammate/app", "host"],
+    ["eu.mirror.invalid/app", "mirror"],
+    ["registry.invalid:5000/app", undefined],
+    ["registry.invalid.example/app", undefined],
+  ] as const;
+  for (const [Image, username] of cases) {
+    it(`select ${username ?? "no"} credentials for ${Image}`, () => {
+      const auth = findRegistryAuth({ task: task({}), assigned: { ...NOTHING, secrets } }, { Image, PullSecrets });
+      const credentials = JSON.parse(Buffer.from(auth, "base64url").toString() || "{}");
+      assert.equal(credentials.username, username);
+    });
+  }
+});
+
+describe("variable expansion", () => {
+  const node = { Hostname: "n", Platform: { Architecture: "", OS: "" } } as NodeDescription;
+  const expand = (spec: ContainerSpec): ContainerSpec => {
+    const row = task(spec);
+    const sandbox = { id: "", address: "", ports: [] };
+    const fields = getTaskFields(row, sandbox, { name: "n", address: "192.0.2.1" });
+    const run = { name: "main", number: 0, spec, sandbox, fields };
+    const configs = [dataRow("c", { key: "$(A)" })];
+    return expandTaskSpec({ task: row, assigned: { ...NOTHING, configs }, run }, node).spec;
+  };
+
+  it("leaves templates and the values of configs as they are", () => {
+    const { Env } = expand({
+      Expansion: "variables",
+      Env: ["A={{.Task.ID}}", "B=old"],
+      EnvSources: [
+        { Name: "B", Data: { Kind: "config", Name: "c" }, Key: "key" },
+        { Name: "C", Value: "$(A) $(D)" },
+        { Name: "D", Field: "address" },
+      ],
+    });
+    assert.deepEqual(Env, ["A={{.Task.ID}}", "B=$(A)", "C={{.Task.ID}} $(D)", "D=192.0.2.1"]);
+  });
+
+  it("rejects values that grow exponentially", () => {
+    const EnvSources = Array.from({ length: 40 }, () => ({ Name: "A", Value: "$(A)$(A)" }));
+    assert.throws(() => expand({ Expansion: "variables", EnvSources }), /exceeds \d+ characters/);
+  });
+});

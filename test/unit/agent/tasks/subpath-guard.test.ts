@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { SubpathGuard } from "../../../../src/agent/tasks/docker/subpath-guard.ts";
+import type { DockerRequest, Engine } from "../../../../src/lib/docker-client/index.ts";
+
+const ROOT = "/var/lib/docker/volumes/data/_data";
+const SUBPATHS = [{ volume: "data", hostPath: `${ROOT}/a/b` }];
+const MOUNTS = {
+  writer: { Name: "data", RW: true },
+  reader: { Name: "data", RW: false },
+  parent: { Source: `${ROOT}/a`, RW: true },
+  same: { Source: `${ROOT}/a/b`, RW: true },
+  other: { Name: "other", RW: true },
+};
+
+function createGuard(stored?: string) {
+  const calls: string[] = [];
+  let content = stored === undefined ? undefined : Buffer.from(stored);
+  const record = async ({ path }: DockerRequest) => void calls.push(path.split("/").slice(2).join(" "));
+  const list = async () => Object.entries(MOUNTS).map(([Id, mount]) => ({ Id, State: "running", Mounts: [mount] }));
+  const files = {
+    read: async () => content,
+    replace: async (_path: string, bytes: Uint8Array) => {
+      content = Buffer.from(bytes);
+    },
+    remove: async () => {
+      content = undefined;
+    },
+  };
+  const engine = { list, call: record, request: record } as unknown as Engine;
+  return { calls, guard: new SubpathGuard(engine, { files, path: "paused" }) };
+}
+
+describe("starting a container with a bound subpath", () => {
+  it("pauses the containers that can replace the subpath, and delays other starts", async () => {
+    const { calls, guard } = createGuard();
+    await Promise.allSettled([
+      guard.run(SUBPATHS, async () => {
+        calls.push("guarded start");
+        throw new Error("the start failed");
+      }),
+      guard.run([], async () => calls.push("other start")),
+    ]);
+    assert.deepEqual(calls, ["writer pause", "parent pause", "guarded start", "writer unpause", "parent unpause", "other start"]);
+  });
+
+  it("resumes the containers that a crashed agent left paused, once", async () => {
+    const { calls, guard } = createGuard("writer");
+    await guard.recover();
+    await guard.recover();
+    assert.deepEqual(calls, ["writer unpause"]);
+  });
+});

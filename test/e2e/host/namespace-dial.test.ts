@@ -16,7 +16,16 @@ it("connects to a server that is reachable only from another network namespace",
   const missing = findMissingNetworkRequirement();
   if (missing !== undefined) return cannotRun(t, missing);
   const script = 'ip link set lo up && exec "$@"';
-  const server = spawn("unshare", ["--net", "sh", "-c", script, "sh", process.execPath, "-e", SERVER]);
+  const server = spawn("unshare", [
+    "--net",
+    "sh",
+    "-c",
+    script,
+    "sh",
+    process.execPath,
+    "-e",
+    SERVER,
+  ]);
   t.after(() => server.kill());
   await once(server.stdout, "data");
   const own = readlinkSync("/proc/self/ns/net");
@@ -31,6 +40,9 @@ it("connects to a server that is reachable only from another network namespace",
     direct: { namespace },
   });
   assert.equal(body.retained.toString(), "inside");
-  await assert.rejects(dialInNamespace({ host: "127.0.0.1", port: 81, namespace }, limits), /connection refused/);
+  await assert.rejects(
+    dialInNamespace({ host: "127.0.0.1", port: 81, namespace }, limits),
+    /connection refused/,
+  );
   assert.equal(readlinkSync("/proc/self/ns/net"), own);
 });

@@ -32,7 +32,10 @@ describe("the engine's container settings", () => {
       },
     );
     const attachments = { mode: undefined, endpoints: [], nameServers: undefined };
-    const { HostConfig } = buildContainerConfig({ task: row, assigned: NOTHING }, { spec, mounts: { Mounts: [] }, attachments });
+    const { HostConfig } = buildContainerConfig(
+      { task: row, assigned: NOTHING },
+      { spec, mounts: { Mounts: [] }, attachments },
+    );
     assert.deepEqual(HostConfig, {
       Devices: [{ PathOnHost: "/dev/a", PathInContainer: "/dev/b", CgroupPermissions: "r" }],
       SecurityOpt: ["seccomp={}", "apparmor=unconfined", "no-new-privileges"],
@@ -62,8 +65,12 @@ describe("the engine's container settings", () => {
   });
 
   it("accept only a numeric user other than root with RunAsNonRoot", () => {
-    const resolve = (User: string, imageUser = "") => resolveUser({ User, RunAsNonRoot: true }, imageUser);
-    assert.deepEqual([resolve("", "10"), resolve("7:0"), resolve(":5", "10:10")], ["10", "7:0", "10:5"]);
+    const resolve = (User: string, imageUser = "") =>
+      resolveUser({ User, RunAsNonRoot: true }, imageUser);
+    assert.deepEqual(
+      [resolve("", "10"), resolve("7:0"), resolve(":5", "10:10")],
+      ["10", "7:0", "10:5"],
+    );
     for (const user of ["", "0", "00:5", ":5", "root", "www"])
       assert.throws(() => resolve(user), /must not run as root/, user);
   });
@@ -77,7 +84,10 @@ describe("pull secrets", () => {
     "*.mirror.invalid": { username: "mirror" },
   };
   const secrets = [dataRow("login", { ".dockerconfigjson": JSON.stringify({ auths }) })];
-  const PullSecrets = [{ Kind: "secret", Name: "absent" }, { Kind: "secret", Name: "login" }] as const;
+  const PullSecrets = [
+    { Kind: "secret", Name: "absent" },
+    { Kind: "secret", Name: "login" },
+  ] as const;
   const cases = [
     ["busybox", "hub"],
     ["registry.invalid/team/app:1", "team"],
@@ -88,7 +98,10 @@ describe("pull secrets", () => {
   ] as const;
   for (const [Image, username] of cases) {
     it(`select ${username ?? "no"} credentials for ${Image}`, () => {
-      const auth = findRegistryAuth({ task: task({}), assigned: { ...NOTHING, secrets } }, { Image, PullSecrets });
+      const auth = findRegistryAuth(
+        { task: task({}), assigned: { ...NOTHING, secrets } },
+        { Image, PullSecrets },
+      );
       const credentials = JSON.parse(Buffer.from(auth, "base64url").toString() || "{}");
       assert.equal(credentials.username, username);
     });

@@ -16,8 +16,10 @@ const MOUNTS = {
 function createGuard(stored?: string) {
   const calls: string[] = [];
   let content = stored === undefined ? undefined : Buffer.from(stored);
-  const record = async ({ path }: DockerRequest) => void calls.push(path.split("/").slice(2).join(" "));
-  const list = async () => Object.entries(MOUNTS).map(([Id, mount]) => ({ Id, State: "running", Mounts: [mount] }));
+  const record = async ({ path }: DockerRequest) =>
+    void calls.push(path.split("/").slice(2).join(" "));
+  const list = async () =>
+    Object.entries(MOUNTS).map(([Id, mount]) => ({ Id, State: "running", Mounts: [mount] }));
   const files = {
     read: async () => content,
     replace: async (_path: string, bytes: Uint8Array) => {
@@ -41,7 +43,14 @@ describe("starting a container with a bound subpath", () => {
       }),
       guard.run([], async () => calls.push("other start")),
     ]);
-    assert.deepEqual(calls, ["writer pause", "parent pause", "guarded start", "writer unpause", "parent unpause", "other start"]);
+    assert.deepEqual(calls, [
+      "writer pause",
+      "parent pause",
+      "guarded start",
+      "writer unpause",
+      "parent unpause",
+      "other start",
+    ]);
   });
 
   it("resumes the containers that a crashed agent left paused, once", async () => {

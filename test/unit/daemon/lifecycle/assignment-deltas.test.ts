@@ -85,7 +85,11 @@ describe("assignment deltas", () => {
       const row = { id: name, spec: { Name: name, Labels: {}, Entries: {} } };
       const bound = { ...row, id: `v${name}`, binding: { nodeId: `n${1 + next(2)}` } };
       const changes: readonly SwarmChange[] = [
-        task(`t${next(3)}`, { nodeId: `n${1 + next(2)}`, specIndex: step, spec: { ForceUpdate: 0, ContainerSpec: { EnvSources } } as never }),
+        task(`t${next(3)}`, {
+          nodeId: `n${1 + next(2)}`,
+          specIndex: step,
+          spec: { ForceUpdate: 0, ContainerSpec: { EnvSources } } as never,
+        }),
         { table: "secrets", seen: undefined, put: row },
         { table: "secrets", seen: undefined, delete: name },
         { table: "volumes", seen: undefined, put: bound as never },
@@ -94,7 +98,8 @@ describe("assignment deltas", () => {
       fixture.write(changes.filter(() => next(3) === 0));
       const { value, index } = fixture.store.swarm.assignments("n1");
       if (index === before.index) assert.deepEqual(toVersions(value), toVersions(before.value));
-      if (next(2) === 0) assert.deepEqual(toVersions(await read()), toVersions(value), `step ${step}`);
+      if (next(2) === 0)
+        assert.deepEqual(toVersions(await read()), toVersions(value), `step ${step}`);
       assert(!value.secrets.some(({ id }) => id === "s0"), "a secret without entries was sent");
       delivered += value.secrets.length;
     }

@@ -32,7 +32,10 @@ describe("API version negotiation", () => {
   ] as const;
   for (const [maximum, minimum, version] of cases) {
     it(`uses ${version} with an engine that supports ${minimum} to ${maximum}`, async () => {
-      assert.deepEqual(await negotiate({ "Api-Version": maximum }, minimum), { version, isPodman: false });
+      assert.deepEqual(await negotiate({ "Api-Version": maximum }, minimum), {
+        version,
+        isPodman: false,
+      });
     });
   }
 

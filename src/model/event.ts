@@ -14,5 +14,8 @@ export const USER_EVENT_PREFIX = "consul:event:";
 /** LAN gossip event that notifies nodes that a client has requested their tasks' logs. */
 export const LOGS_EVENT = "kvorum:logs";
 
+/** LAN gossip event that prompts the node whose ID is the payload to poll for streams. */
+export const STREAMS_EVENT = "kvorum:streams";
+
 /** Name of the user event that triggers remote execution. Matches Consul. */
 export const REMOTE_EXEC_EVENT = "_rexec";

@@ -9,7 +9,13 @@ export * from "./config-entries.ts";
 export * from "./consul-json/index.ts";
 export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
-export { computeEventIndex, LOGS_EVENT, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "./event.ts";
+export {
+  computeEventIndex,
+  LOGS_EVENT,
+  REMOTE_EXEC_EVENT,
+  STREAMS_EVENT,
+  USER_EVENT_PREFIX,
+} from "./event.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kv.ts";
@@ -93,5 +99,7 @@ export { applyRequestSchema } from "./workload/schemas/objects.ts";
 export { serviceSpecSchema } from "./workload/schemas/service.ts";
 export * from "./workload/service-options.ts";
 export type * from "./workload/spec.ts";
+export * from "./workload/streams.ts";
 export * from "./workload/task-features.ts";
+export * from "./workload/task-stream.ts";
 export type * from "./workload/traffic.ts";

@@ -87,6 +87,7 @@ import type {
 import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
 import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
+import { STREAM_METHODS } from "./workload/streams.ts";
 import type { TrafficChanges } from "./workload/traffic.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
@@ -149,6 +150,7 @@ const logChunk = record<TaskLogChunk>({
  */
 export const RPC_METHODS = {
   ...RESOURCE_METHODS,
+  ...STREAM_METHODS,
   "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, returns<boolean>()),
   "KV.Get": defineReadMethod({ key: byteString }, returns<KvEntry | undefined>()),
   "KV.List": defineReadMethod(

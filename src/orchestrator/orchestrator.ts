@@ -13,6 +13,8 @@ import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
+import { StreamRelay } from "./streams/relay.ts";
+import { resolveStreamTarget } from "./streams/target.ts";
 import { RoutingTablePublisher } from "./traffic-directory.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
@@ -52,6 +54,7 @@ export function createOrchestrator(
   const attachments = new NetworkAttachmentManager(context, controllers);
   const reports = new StatusReportBatcher(context);
   const logs = new LogExchange(context.platform.clock);
+  const relay = new StreamRelay(context.platform);
   const traffic = new RoutingTablePublisher(context);
   /** The latest term in which this server has applied all earlier writes and the swarm exists. */
   let readyTerm: Scope | undefined;
@@ -72,6 +75,17 @@ export function createOrchestrator(
   return {
     publishLogs: (session, chunks) => logs.push(session, chunks),
     takeLogs: (request) => logs.take(request),
+    streams: {
+      open: onceReady((request, { checkHost, wakeNode }) => {
+        const { nodeId } = resolveStreamTarget(context.view(), request, checkHost);
+        return relay.open(nodeId, request, () => wakeNode(nodeId));
+      }),
+      accept: onceReady((nodeId) => relay.accept(nodeId)),
+      send: (key, frames) => relay.send(key, frames),
+      receive: (key) => relay.receive(key),
+      keepAlive: (key) => relay.keepAlive(key),
+      close: (key) => relay.close(key),
+    },
     attach: onceReady((request) => attachments.attach(request)),
     nameAttached: onceReady((request) => attachments.name(request)),
     detach: onceReady((request) => attachments.detach(request)),
@@ -81,6 +95,7 @@ export function createOrchestrator(
       traffic.open();
       term.defer(() => traffic.close());
       term.defer(() => logs.close());
+      term.defer(() => relay.closeAll());
       await bootstrapSwarm(context, options);
       if (term.closed) return;
       readyTerm = term;

@@ -10,6 +10,11 @@ import type {
   NodeAdmissionRequest,
   NodeAdmissionResult,
   NodeReport,
+  ReceivedFrames,
+  SendOutcome,
+  StreamFrame,
+  StreamOffer,
+  StreamRequest,
   SwarmChange,
   SwarmTable,
   SwarmWriteResult,
@@ -53,6 +58,7 @@ export interface OrchestratorService {
     readonly begin: boolean;
     readonly waitMs: number;
   }): Promise<readonly TaskLogChunk[]>;
+  readonly streams: StreamService;
   /** Allocates a network address for a standalone container. */
   attach(request: {
     readonly nodeId: string;
@@ -83,6 +89,20 @@ export interface OrchestratorService {
    * `waitMs`.
    */
   retire(request: { readonly taskId: string; readonly waitMs: number }): Promise<boolean>;
+}
+
+/** Relays streams between clients and tasks. See `STREAM_METHODS`. */
+export interface StreamService {
+  /** `checkHost` is called if the task has host privileges, and throws to deny the request. */
+  open(
+    request: StreamRequest,
+    hooks: { readonly checkHost: () => void; readonly wakeNode: (nodeId: string) => void },
+  ): Promise<string>;
+  accept(nodeId: string): Promise<readonly StreamOffer[]>;
+  send(key: string, frames: readonly StreamFrame[]): Promise<SendOutcome>;
+  receive(key: string): Promise<ReceivedFrames>;
+  keepAlive(key: string): Promise<boolean>;
+  close(key: string): void;
 }
 
 /** The server facilities that the orchestrator depends on: the store, the member list and Raft. */

@@ -1,8 +1,2 @@
 export type { RunnerClient, TaskInstance, TaskRegistrar, TaskRuntimeInfo } from "./interfaces.ts";
-export {
-  type LocalContainer,
-  type Runner,
-  type RunnerOptions,
-  startRunner,
-  type TaskOutput,
-} from "./start.ts";
+export { type Runner, type RunnerOptions, startRunner, type TaskOutput } from "./start.ts";

@@ -5,14 +5,15 @@ import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
-  type ContainerSpec,
   isProcessImage,
   isSupervised,
   type LogLine,
   type MissingCapabilities,
   type NodeDescription,
+  type StreamRequest,
   type TaskLogOptions,
   type TaskRow,
+  type TaskStream,
 } from "../../model/index.ts";
 import { findContainerSpec, selectRun } from "./container-runs.ts";
 import { NodeDescriber } from "./description.ts";
@@ -26,6 +27,8 @@ import type { RunnerClient, SharedNetworks, TaskDriver, TaskRegistrar } from "./
 import { TaskFiles } from "./payloads.ts";
 import { ProcessDriver } from "./process/driver.ts";
 import { Reporter } from "./reporter.ts";
+import { serveStream } from "./streams/serve.ts";
+import { createStreamTarget, type TargetContainer } from "./streams/target.ts";
 import { TaskRecords } from "./supervisor/record.ts";
 import { TaskSupervisor } from "./supervisor/task.ts";
 import type { NodeIdentity } from "./task-data.ts";
@@ -95,24 +98,18 @@ export interface TaskOutput {
   readonly lines: AsyncIterable<readonly LogLine[]>;
 }
 
-/** The latest run of one of a task's containers. */
-export interface LocalContainer {
-  readonly task: TaskRow;
-  readonly spec: ContainerSpec;
-  /** The container's name in the engine, or `undefined` for a process. */
-  readonly dockerName: string | undefined;
-}
-
 export interface Runner {
   /** Whether no task is running or starting on this node. */
   readonly idle: boolean;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /**
-   * Finds a container of a local task, by default the main one. The task has its latest status.
-   * Throws `not-found` if the task or the container does not exist.
+   * Finds a container of a local task, by default the main one. Throws `not-found` if the task or
+   * the container does not exist.
    */
-  findContainer(taskId: string, name?: string): LocalContainer;
+  findContainer(taskId: string, name?: string): TargetContainer;
+  /** Serves a stream that the leader has authorized, until it ends. Does not close the stream. */
+  serveStream(request: StreamRequest, stream: TaskStream): Promise<void>;
   /** Returns the logs of one local task, or of all local tasks of a service. */
   logs(
     of: { readonly serviceId: string } | { readonly taskId: string },
@@ -222,11 +219,30 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     const run = selectRun(task, (tasks.find(task.id) ?? task).status, logOptions);
     yield* getDriver(task).logs(task, { ...logOptions, run }, signal);
   };
+  const targetOptions = {
+    node: options.node,
+    engine,
+    processes: options.processes && {
+      ...options.processes,
+      accounts: platform.accounts,
+      sandboxes: processDriver.sandboxes,
+      taskFiles,
+      node,
+    },
+  };
   return {
     get idle() {
       return tasks.idle;
     },
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
+    serveStream(request, stream) {
+      const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
+      return serveStream(request, stream, {
+        clock,
+        findTarget: () => createStreamTarget(find(), targetOptions),
+        logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),
+      });
+    },
     logs: (of, logOptions, signal) =>
       tasks
         .all()
@@ -276,13 +292,14 @@ function createTaskServices(
   };
 }
 
-function findContainer(tasks: TaskManager, taskId: string, name?: string): LocalContainer {
+function findContainer(tasks: TaskManager, taskId: string, name?: string): TargetContainer {
   const found = tasks.find(taskId);
   if (found === undefined) throw new KvorumError("not-found", `Task ${taskId} is not on this node`);
   const task = { ...found.work.task, status: found.status };
   const run = selectRun(task, task.status, { container: name });
   return {
     task,
+    assigned: found.work.assigned,
     spec: findContainerSpec(task, name),
     dockerName: isProcess(task) ? undefined : getDockerName({ task, run }),
   };

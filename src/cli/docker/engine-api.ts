@@ -58,6 +58,11 @@ export class EngineApi {
     this.#root = root;
   }
 
+  /** Whether the client is connected to the agent's HTTP API rather than to an Engine API socket. */
+  get isAgentApi(): boolean {
+    return this.#root !== "";
+  }
+
   async request(
     method: "GET" | "POST" | "DELETE",
     path: string,

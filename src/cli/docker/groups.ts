@@ -27,6 +27,10 @@ export const serviceCommandGroup: CommandGroup = {
       "Create a new service",
       async () => (await import("./service-create.ts")).serviceCreate,
     ),
+    exec: leafCommand(
+      "Run a command in a running task on any node",
+      async () => (await import("./service-exec.ts")).serviceExec,
+    ),
     inspect: leafCommand(
       "Display detailed information on one or more services",
       async () => (await import("./service-inspect.ts")).serviceInspect,

@@ -16,6 +16,7 @@ export const serviceLogs: DockerCommand = {
   usage: "service logs [OPTIONS] SERVICE|TASK",
   help: "Fetch the logs of a service or task",
   flags: [
+    { name: "container", kind: "string", help: "Container of the tasks (default: the main one)" },
     { name: "follow", short: "f", kind: "bool", help: "Follow log output" },
     { name: "no-task-ids", kind: "bool", help: "Do not include task IDs in output" },
     { name: "no-trunc", kind: "bool", help: "Do not truncate output" },
@@ -39,6 +40,7 @@ export const serviceLogs: DockerCommand = {
   async run(call) {
     const { args, api, flags, terminal } = call;
     const [name = ""] = args;
+    const container = flags.string("container");
     const query = {
       stdout: 1,
       stderr: 1,
@@ -47,6 +49,7 @@ export const serviceLogs: DockerCommand = {
       timestamps: Number(flags.bool("timestamps")),
       since: flags.string("since"),
       tail: flags.string("tail", "all"),
+      ...(container !== "" && { container }),
     };
     const formatter = new LogLineFormatter(call);
     let message = await api.open(`/services/${encodeURIComponent(name)}/logs`, query);

@@ -96,7 +96,7 @@ export class KubernetesListener implements AsyncDisposable {
   }
 
   async #createServer(): Promise<KubernetesApiServer> {
-    const { KubernetesApiServer } = await import("../../api/kubernetes/index.ts");
+    const { KubernetesApiServer, TaskPodStreams } = await import("../../api/kubernetes/index.ts");
     const { backend, callers } = this.#agent;
     const { clock, random } = this.#platform;
     return new KubernetesApiServer({
@@ -104,6 +104,7 @@ export class KubernetesListener implements AsyncDisposable {
       clock,
       random,
       logger: this.#logger,
+      podStreams: new TaskPodStreams({ backend, clock, logger: this.#logger }),
       getAdminToken: () => (callers.aclsDenyByDefault ? undefined : this.#adminToken),
     });
   }

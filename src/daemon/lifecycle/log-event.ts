@@ -22,6 +22,7 @@ export function encodeLogRequest({ session, of: logSource, logOptions }: LogRequ
       A: logOptions.sinceMs,
       B: logOptions.untilMs,
       F: logOptions.follow,
+      ...(logOptions.container === undefined ? {} : { C: logOptions.container }),
     }),
   );
 }
@@ -44,6 +45,7 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
     A: sinceMs,
     B: untilMs,
     F: follow,
+    C: container,
   } = json;
   const logSource =
     typeof taskId === "string"
@@ -71,6 +73,7 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
       sinceMs: from,
       untilMs: to,
       follow: follow === true,
+      ...(typeof container === "string" && { container }),
     },
   };
 }

@@ -17,6 +17,7 @@ import { TASK_HANDOVER_POLL_INTERVAL_MS, TASK_HANDOVER_TIMEOUT_MS } from "./limi
 import { LogSender } from "./log-sender.ts";
 import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { TaskRegistrations } from "./registrations.ts";
+import { StreamAcceptor } from "./stream-acceptor.ts";
 import { TaskSocket } from "./task-socket.ts";
 
 export interface TaskRunnerOptions {
@@ -177,8 +178,10 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     clock: platform.clock,
     signal: scope.signal,
   });
+  const streams = new StreamAcceptor({ nodeId, backend, runner, logger, signal: scope.signal });
   if (agent.pools !== undefined)
-    scope.use(agent.pools.lan.onEvent((event) => logSender.receive(event)));
+    for (const listener of [logSender, streams])
+      scope.use(agent.pools.lan.onEvent((event) => listener.receive(event)));
   const { clock } = platform;
   return {
     described,

@@ -8,6 +8,11 @@ export function goJsonTime(unixMs: number): string {
   return new Date(unixMs).toISOString().replace(/\.?0+Z$/, "Z");
 }
 
+/** Formats a time with a fixed width, as in logs: `2026-11-20T10:48:30.120000000Z`. */
+export function goNanoTime(unixMs: number): string {
+  return new Date(unixMs).toISOString().replace("Z", "000000Z");
+}
+
 /**
  * Parses a JSON timestamp with optional fractional seconds. Returns Unix milliseconds, or NaN if it
  * is invalid.

@@ -22,7 +22,7 @@ export {
 } from "./dial/index.ts";
 export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { parseGoAddress } from "./go-address.ts";
-export { goJsonTime, goTime, parseJsonTime, parseTime } from "./go-time.ts";
+export { goJsonTime, goNanoTime, goTime, parseJsonTime, parseTime } from "./go-time.ts";
 export type * from "./host-interfaces.ts";
 export { httpDate } from "./http-date.ts";
 export type * from "./interfaces.ts";
@@ -36,6 +36,7 @@ export { NamespaceNetwork } from "./namespace-network.ts";
 export { pause } from "./pause.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
+export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { type RecurringOptions, RecurringTask } from "./recurring.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";

@@ -1,7 +1,9 @@
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
+import { PassThrough, type Readable, type Writable } from "node:stream";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { selectShell } from "../util/shell.ts";
 import { getSystemErrorCode, Timer } from "./dial/index.ts";
@@ -101,12 +103,49 @@ export class RealProcesses implements Processes {
   }
 }
 
+export interface StartedProcess {
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  readonly stderr: Readable;
+  /** The exit status, or 128 plus the number of the signal that killed the process. */
+  readonly exitCode: Promise<number>;
+}
+
+/**
+ * Starts a program whose pipes the caller drives. Stops its process group if `signal` aborts before
+ * the output ends. Rejects with `unavailable` if the program cannot be started.
+ */
+export async function startProcess(
+  request: Required<Pick<ProcessRequest, "command" | "env" | "place" | "signal">>,
+): Promise<StartedProcess> {
+  const { argv, env } = await prepareLaunch(request);
+  const [program = "", ...args] = argv;
+  const child = spawn(program, args, { detached: true, env, cwd: request.place?.workingDirectory });
+  const exitCode = new Promise<number>((resolve) =>
+    child.on("exit", (code, name) => resolve(code ?? 128 + constants.signals[name ?? "SIGKILL"])),
+  );
+  await once(child, "spawn").catch((error: unknown) => {
+    throw new KvorumError("unavailable", `fork/exec ${program}: ${describeSpawnError(error)}`);
+  });
+  // Node discards the output of an exited child unless something is already reading it.
+  const stdout = child.stdout.pipe(new PassThrough());
+  const stderr = child.stderr.pipe(new PassThrough());
+  const kill = (): void => {
+    if (child.pid !== undefined) signalGroup(child.pid, "SIGKILL");
+    for (const stream of [child.stdout, child.stderr, stdout, stderr]) stream.destroy();
+  };
+  const abortListener = terminateOnAbort(request.signal, () => child.pid, kill);
+  child.on("close", () => abortListener[Symbol.dispose]());
+  child.stdin.on("error", () => undefined); // The program is not required to read its input.
+  return { stdin: child.stdin, stdout, stderr, exitCode };
+}
+
 async function prepareLaunch({
   command,
   env = {},
   place,
   privileged,
-}: ProcessRequest): Promise<LaunchCommand> {
+}: Pick<ProcessRequest, "command" | "env" | "place" | "privileged">): Promise<LaunchCommand> {
   await requireInPath(command[0] ?? "", (place === undefined ? process.env : env)["PATH"] ?? "");
   if (place !== undefined) return buildLaunch(command, env, place);
   return { argv: privileged === true ? command : withoutAdminCapabilities(command), env };

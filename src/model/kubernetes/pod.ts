@@ -278,6 +278,9 @@ export interface TopologySpreadConstraint {
   readonly labelSelector?: LabelSelector;
 }
 
+/** Links a pod to the task that runs it. */
+export const TASK_ID_ANNOTATION = "kvorum.io/task-id";
+
 export interface PodStatus {
   readonly observedGeneration?: number;
   readonly phase?: "Pending" | "Running" | "Succeeded" | "Failed" | "Unknown";

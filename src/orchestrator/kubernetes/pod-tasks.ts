@@ -1,9 +1,7 @@
 import { getInstanceName, type TaskRow } from "../../model/index.ts";
-import { getOwn, type Pod } from "../../model/kubernetes/index.ts";
+import { getOwn, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { deriveUid } from "./objects.ts";
 import type { Pass } from "./pass.ts";
-
-export const TASK_ID_ANNOTATION = "kvorum.io/task-id";
 
 /** Returns the task behind a pod. Users can edit the annotation, so the names must match too. */
 export function findPodTask({ view, namespace }: Pass, { metadata }: Pod): TaskRow | undefined {

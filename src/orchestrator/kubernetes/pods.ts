@@ -4,6 +4,7 @@ import {
   listContainers,
   type Pod,
   type PodTemplateSpec,
+  TASK_ID_ANNOTATION,
 } from "../../model/kubernetes/index.ts";
 import { evictTask, hasEnded, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
 import { getNodeNames } from "./nodes.ts";
@@ -19,7 +20,7 @@ import {
 import type { Pass } from "./pass.ts";
 import { recordPodEvents } from "./pod-events.ts";
 import { buildPodStatus, isPodFinished } from "./pod-status.ts";
-import { findPodTask, isDerivedPod, TASK_ID_ANNOTATION } from "./pod-tasks.ts";
+import { findPodTask, isDerivedPod } from "./pod-tasks.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { findService, syncService } from "./workloads.ts";
 

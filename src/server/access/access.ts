@@ -9,6 +9,7 @@ import {
   requirePermission,
 } from "./gate.ts";
 import { METHOD_ACL_CHECKS } from "./gates.ts";
+import { allowsHostPods } from "./resources.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
 
@@ -98,6 +99,13 @@ export class AclEnforcer {
     if (!this.settings.enabled) return;
     const authorizer = this.tokens.authorizer(token);
     withDenialDetail(authorizer, () => requirePermission(authorizer.allowsGlobal("host", "write")));
+  }
+
+  /** Like `checkHost`, but a token that is limited to namespaces needs an explicit `host` rule. */
+  checkHostTask(token: string): void {
+    if (!this.settings.enabled) return;
+    const authorizer = this.tokens.authorizer(token);
+    withDenialDetail(authorizer, () => requirePermission(allowsHostPods(authorizer)));
   }
 
   #createRequester(token: string): AuthorizationContext {

@@ -17,6 +17,7 @@ import {
 } from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
+import { checkStreamAccess } from "./streams.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
   canReadNode,
@@ -242,6 +243,13 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.Detach": { enter: checkKnownNode },
   "Swarm.TellLogs": { enter: checkKnownNode },
   "Swarm.TakeLogs": operatorRead,
+  "Stream.Open": { enter: checkStreamAccess },
+  "Stream.Accept": { enter: checkKnownNode },
+  // The key to the stream's end authorizes these calls.
+  "Stream.Send": OPEN,
+  "Stream.Receive": OPEN,
+  "Stream.KeepAlive": OPEN,
+  "Stream.Close": OPEN,
   "Swarm.Traffic": { enter: checkKnownNode },
   "Swarm.Retire": { enter: checkTaskOwner },
   "Swarm.Services": operatorRead,

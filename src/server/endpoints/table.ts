@@ -1,11 +1,13 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type {
-  MethodName,
-  MethodRequest,
-  MethodResponse,
-  MethodsByHandlerRole,
+import {
+  type ControlMethod,
+  forEachControlMethod,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type MethodsByHandlerRole,
+  STREAMS_EVENT,
 } from "../../model/index.ts";
-import { type ControlMethod, forEachControlMethod } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -151,6 +153,16 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Swarm.Detach": (deps, request) => requireOrchestrator(deps).detach(request),
   "Swarm.Traffic": (deps, request) => requireOrchestrator(deps).traffic(request),
   "Swarm.Retire": (deps, request) => requireOrchestrator(deps).retire(request),
+  "Stream.Open": (deps, { request, options }) =>
+    requireOrchestrator(deps).streams.open(request, {
+      checkHost: () => deps.context.access.checkHostTask(options.token),
+      wakeNode: (nodeId) => deps.context.pools.fireEvent(STREAMS_EVENT, Buffer.from(nodeId)),
+    }),
+  "Stream.Accept": (deps, { nodeId }) => requireOrchestrator(deps).streams.accept(nodeId),
+  "Stream.Send": (deps, { key, frames }) => requireOrchestrator(deps).streams.send(key, frames),
+  "Stream.Receive": (deps, { key }) => requireOrchestrator(deps).streams.receive(key),
+  "Stream.KeepAlive": (deps, { key }) => requireOrchestrator(deps).streams.keepAlive(key),
+  "Stream.Close": (deps, { key }) => requireOrchestrator(deps).streams.close(key),
   "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
   "Kubernetes.Write": ({ context }, request) => writeResource(context, request),
   "Kubernetes.Delete": ({ context }, request) => removeResource(context, request),

@@ -27,6 +27,7 @@ import { queryRoutes } from "./query.ts";
 import { sessionRoutes } from "./session.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
+import { streamRoutes } from "./streams.ts";
 import { txnRoutes } from "./txn.ts";
 import { watchRoutes } from "./watch.ts";
 import { workloadRoutes } from "./workload.ts";
@@ -62,6 +63,7 @@ export const ROUTES: readonly Route[] = [
   ...engineRoutes,
   ...kubernetesRoutes,
   ...workloadRoutes,
+  ...streamRoutes,
   ...aclRoutes,
   ...configEntryRoutes,
   ...meshRoutes,

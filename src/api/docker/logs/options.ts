@@ -10,6 +10,8 @@ export interface LogOptions {
   readonly details: boolean;
 }
 
+/** The name has to fit into a gossip event. */
+const MAX_CONTAINER_NAME_LENGTH = 128;
 const FALSE_VALUES = ["", "0", "no", "false", "none"];
 
 /** Parses the query of `GET /services/{id}/logs`. Error messages match Docker's. */
@@ -19,6 +21,13 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
   const [stdout, stderr] = [flag("stdout"), flag("stderr")];
   if (!stdout && !stderr)
     throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
+  // Docker has no such parameter.
+  const container = query.get("container") ?? "";
+  if (container.length > MAX_CONTAINER_NAME_LENGTH)
+    throw new KvorumError(
+      "bad-request",
+      `A container name has at most ${MAX_CONTAINER_NAME_LENGTH} characters`,
+    );
   const request = {
     stdout,
     stderr,
@@ -26,6 +35,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
     sinceMs: parseTimeMs(query.get("since")),
     untilMs: parseTimeMs(query.get("until")),
     follow: flag("follow"),
+    ...(container !== "" && { container }),
   };
   return { logOptions: request, timestamps: flag("timestamps"), details: flag("details") };
 }

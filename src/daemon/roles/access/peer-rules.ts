@@ -134,6 +134,14 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Detach": ownNode,
   "Swarm.Retire": ({ nodeId, taskId }) => ({ kind: "node", nodeId, taskId, allowsUnknown: false }),
 
+  "Stream.Open": adminPeerRule,
+  "Stream.Accept": ownNode,
+  // The key to the stream's end authorizes these calls.
+  "Stream.Send": open,
+  "Stream.Receive": open,
+  "Stream.KeepAlive": open,
+  "Stream.Close": open,
+
   "Kubernetes.Enable": adminPeerRule,
   "Kubernetes.Allowed": adminPeerRule,
   "Kubernetes.List": adminPeerRule,

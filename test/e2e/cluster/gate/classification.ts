@@ -48,6 +48,7 @@ const ROUTES = {
   `,
   admin: `
     POST /v1/workload/apply; GET /v1/workload/namespace/*name;
+    POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;
     PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
@@ -85,6 +86,7 @@ const METHODS = {
     ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion;
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth;
+    Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close;
   `,
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
@@ -94,7 +96,7 @@ const METHODS = {
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
-    Kubernetes.Delete;
+    Kubernetes.Delete; Stream.Open;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `
@@ -103,6 +105,7 @@ const METHODS = {
   own: `
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
+    Stream.Accept;
   `,
 };
 

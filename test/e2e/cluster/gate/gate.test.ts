@@ -138,6 +138,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       "Swarm.Traffic",
       "Swarm.Retire",
       "Swarm.TellLogs",
+      "Stream.Accept",
       "Swarm.Attach",
       "Swarm.NameAttached",
       "Swarm.Detach",

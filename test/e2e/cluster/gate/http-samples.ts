@@ -32,6 +32,8 @@ export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[
 ];
 
 const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
+  [/workload\/streams/, { taskId: "web", action: { kind: "attach", stdin: false } }],
+  [/workload\/stream\//, { key: "web" }],
   [/txn/, [{ KV: { Verb: "set", Key: "web", Value: "" } }]],
   [/catalog/, { Node: NODE, Address: "127.0.0.1" }],
   [/query/, { Name: "web", Service: { Service: "web" } }],
@@ -55,6 +57,7 @@ export function buildSampleRequest(
     path: "services",
     of: "deployments",
     profile: "heap",
+    operation: "receive",
     address: server.address,
   };
   const name = (placeholder: string): string => {

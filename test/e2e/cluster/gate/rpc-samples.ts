@@ -13,6 +13,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Swarm.Authorities",
   "Swarm.Restricted",
   "Kubernetes.Allowed",
+  "Stream.Close",
   "Status.Leader",
   "Status.Peers",
   "Status.Server",
@@ -110,6 +111,10 @@ export function buildRpcSample(
       },
     }),
     ...(method in CONTROL_METHODS && buildControlSample(method)),
+    ...(method.startsWith("Stream") && {
+      request: { taskId: ids.task, action: { kind: "attach", stdin: false } },
+      frames: [],
+    }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),

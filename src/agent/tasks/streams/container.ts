@@ -1,0 +1,103 @@
+import { addAbortSignal, type Duplex } from "node:stream";
+import { type DockerRequest, type Engine, FrameReader } from "../../../lib/docker-client/index.ts";
+import { type Clock, pause } from "../../../lib/platform/index.ts";
+import { isJsonObject } from "../../../lib/util/json.ts";
+import type { ContainerSpec, ExecAction, StreamFrame } from "../../../model/index.ts";
+import { type ContainerTarget, forwardOutput, type StreamSession } from "./session.ts";
+
+/** The engine may close the output before it has recorded the exit code. */
+const EXIT_POLL_MS = 50;
+
+/** Runs a command in a container. The engine cannot kill it, so an abort only closes its input. */
+export async function execInContainer(
+  { engine, dockerName }: ContainerTarget,
+  { command, stdin, tty, env = [], user = "", directory = "" }: ExecAction,
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<StreamSession> {
+  const created = await engine.object({
+    method: "POST",
+    path: `/containers/${encodeURIComponent(dockerName)}/exec`,
+    body: {
+      Cmd: [...command],
+      Env: [...env],
+      User: user,
+      WorkingDir: directory,
+      Tty: tty,
+      AttachStdin: stdin,
+      AttachStdout: true,
+      AttachStderr: true,
+    },
+    signal,
+  });
+  const path = `/exec/${String(created["Id"])}`;
+  const connection = await hijack(engine, { path: `${path}/start`, body: { Tty: tty } }, signal);
+  return {
+    input: stdin ? connection : undefined,
+    ...(tty && { resize: createResizer(engine, path) }),
+    async run(send) {
+      await forwardOutput(connection, send, createDecoder(tty));
+      for (;;) {
+        const { Running, ExitCode } = await engine.object({
+          method: "GET",
+          path: `${path}/json`,
+          signal,
+        });
+        if (Running !== true && typeof ExitCode === "number") return ExitCode;
+        await pause(clock, EXIT_POLL_MS, signal);
+      }
+    },
+  };
+}
+
+/** Attaches to a container's main process. The exit code is 0 if the container keeps running. */
+export async function attachToContainer(
+  { engine, dockerName, spec }: ContainerTarget & { readonly spec: ContainerSpec },
+  stdin: boolean,
+  signal: AbortSignal,
+): Promise<StreamSession> {
+  const path = `/containers/${encodeURIComponent(dockerName)}`;
+  const tty = spec.TTY === true;
+  const query = `stream=1&stdout=1&stderr=1&stdin=${Number(stdin)}`;
+  const connection = await hijack(engine, { path: `${path}/attach?${query}` }, signal);
+  return {
+    input: stdin ? connection : undefined,
+    ...(tty && { resize: createResizer(engine, path) }),
+    async run(send) {
+      await forwardOutput(connection, send, createDecoder(tty));
+      // The container may have been removed already.
+      const container = await engine
+        .object({ method: "GET", path: `${path}/json`, signal })
+        .catch(() => undefined);
+      const state = container?.["State"];
+      return isJsonObject(state) ? Number(state["ExitCode"] ?? 0) : 0;
+    },
+  };
+}
+
+async function hijack(
+  engine: Engine,
+  request: Pick<DockerRequest, "path" | "body">,
+  signal: AbortSignal,
+): Promise<Duplex> {
+  const { connection, first } = await engine.hijack({ ...request, method: "POST", signal });
+  if (first.length > 0) connection.unshift(first);
+  // Reading reports errors.
+  return addAbortSignal(signal, connection).on("error", () => undefined);
+}
+
+function createResizer(engine: Engine, path: string): NonNullable<StreamSession["resize"]> {
+  return async (columns, rows) => {
+    // The status is ignored, because the process may have exited.
+    await engine.call({ method: "POST", path: `${path}/resize?w=${columns}&h=${rows}` });
+  };
+}
+
+/** The engine multiplexes standard output and standard error unless there is a terminal. */
+function createDecoder(tty: boolean): (data: Buffer) => readonly StreamFrame[] {
+  if (tty) return (data) => [{ kind: "data", data }];
+  const reader = new FrameReader();
+  return (chunk) =>
+    reader
+      .take(chunk)
+      .map(({ stream, payload }) => ({ kind: stream === 1 ? "data" : "stderr", data: payload }));
+}

@@ -1,0 +1,134 @@
+import type { Writable } from "node:stream";
+import { type Clock, goNanoTime, startProcess } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/background.ts";
+import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
+import type {
+  ExecAction,
+  LogLine,
+  StreamFrame,
+  StreamRequest,
+  TaskLogOptions,
+  TaskStream,
+} from "../../../model/index.ts";
+import { connectToPort } from "./connect.ts";
+import { attachToContainer, execInContainer } from "./container.ts";
+import {
+  forwardOutput,
+  type ProcessTarget,
+  type StreamSession,
+  type StreamTarget,
+} from "./session.ts";
+
+const NEWLINE = Buffer.from("\n");
+const NEW_OUTPUT = { stdout: true, stderr: true, tail: 0, sinceMs: 0, untilMs: 0, follow: true };
+
+/** Access to the task that a stream is for. */
+export interface StreamSource {
+  readonly clock: Clock;
+  /** Throws if the requested container is not running. */
+  findTarget(): StreamTarget;
+  logs(options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]>;
+}
+
+/** Performs a request's action until it ends or the client disconnects. */
+export async function serveStream(
+  request: StreamRequest,
+  stream: TaskStream,
+  source: StreamSource,
+): Promise<void> {
+  try {
+    const session = await startSession(request, source, stream.signal);
+    await stream.send([{ kind: "ready" }]);
+    runInBackground(forwardInput(stream, session), () => void stream.close());
+    const code = await session.run((frames) => stream.send(frames));
+    await stream.send([{ kind: "exit", code }]);
+  } catch (error) {
+    crashOnBug(error);
+    await stream.send([{ kind: "error", message: getErrorMessage(error) }]);
+  }
+}
+
+async function startSession(
+  { action, container }: StreamRequest,
+  source: StreamSource,
+  signal: AbortSignal,
+): Promise<StreamSession> {
+  const readLogs = (options: TaskLogOptions, timestamps: boolean): StreamSession =>
+    sendLogs(source.logs({ ...options, container }, signal), timestamps);
+  switch (action.kind) {
+    case "logs":
+      return readLogs(action.options, action.timestamps);
+    case "exec": {
+      const target = source.findTarget();
+      return target.kind === "container"
+        ? execInContainer(target, action, { clock: source.clock, signal })
+        : execBesideProcess(target, action, signal);
+    }
+    case "attach": {
+      const target = source.findTarget();
+      if (action.stdin && (target.kind === "process" || target.spec.OpenStdin !== true))
+        throw new BadRequestError("Cannot attach: the task does not keep standard input open");
+      return target.kind === "container"
+        ? attachToContainer(target, action.stdin, signal)
+        : readLogs(NEW_OUTPUT, false);
+    }
+    case "connect":
+      return connectToPort(source.findTarget(), action.port, signal);
+  }
+}
+
+async function forwardInput(stream: TaskStream, { input, resize }: StreamSession): Promise<void> {
+  for (let frame = await stream.receive(); frame !== undefined; frame = await stream.receive()) {
+    if (frame.kind === "resize") await resize?.(frame.columns, frame.rows);
+    if (frame.kind === "end") input?.end();
+    if (frame.kind === "data" && input?.writable === true) await write(input, frame.data);
+  }
+}
+
+/** Ignores errors, because a program is not required to read its input. */
+function write(input: Writable, data: Uint8Array): Promise<void> {
+  return new Promise((resolve) => input.write(data, () => resolve()));
+}
+
+/** Runs a command with the environment, user and restrictions of a process task. */
+async function execBesideProcess(
+  target: ProcessTarget,
+  { command, stdin, tty, env: variables = [], user, directory }: ExecAction,
+  signal: AbortSignal,
+): Promise<StreamSession> {
+  if (tty) throw new BadRequestError("A process task has no TTY; run the command without -t");
+  const { env, ...context } = await target.getContext(user);
+  const additions = variables.map((variable) => variable.split(/=(.*)/s, 2));
+  const child = await startProcess({
+    command,
+    env: { ...env, ...Object.fromEntries(additions) },
+    place: { ...context, workingDirectory: directory || context.workingDirectory },
+    signal,
+  });
+  if (!stdin) child.stdin.end();
+  return {
+    input: child.stdin,
+    async run(send) {
+      await Promise.all([
+        forwardOutput(child.stdout, send, (data) => [{ kind: "data", data }]),
+        forwardOutput(child.stderr, send, (data) => [{ kind: "stderr", data }]),
+      ]);
+      return child.exitCode;
+    },
+  };
+}
+
+function sendLogs(batches: AsyncIterable<readonly LogLine[]>, timestamps: boolean): StreamSession {
+  const toFrame = ({ stream, at, text }: LogLine): StreamFrame => {
+    const prefix = timestamps ? `${goNanoTime(at)} ` : "";
+    const data = Buffer.concat([Buffer.from(prefix), text, NEWLINE]);
+    return { kind: stream === "stdout" ? "data" : "stderr", data };
+  };
+  return {
+    async run(send) {
+      for await (const lines of batches) await send(lines.map(toFrame));
+      return 0;
+    },
+  };
+}

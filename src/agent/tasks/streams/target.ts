@@ -1,0 +1,74 @@
+import type { Engine } from "../../../lib/docker-client/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import { type ContainerSpec, getContainerName, type TaskRow } from "../../../model/index.ts";
+import { selectRun } from "../container-runs.ts";
+import type { SandboxDriver, TaskAssignment } from "../interfaces.ts";
+import {
+  buildExecContext,
+  type ExecContextOptions,
+  withOptionalData,
+} from "../process/exec-context.ts";
+import { getTaskFields, type NodeIdentity } from "../task-data.ts";
+import type { StreamTarget } from "./session.ts";
+
+export interface TargetOptions {
+  readonly node: NodeIdentity;
+  readonly engine: Engine | undefined;
+  readonly processes: (ExecContextOptions & { readonly sandboxes: SandboxDriver }) | undefined;
+}
+
+/** One of a local task's containers. The task has its latest status. */
+export interface TargetContainer extends Pick<TaskAssignment, "task" | "assigned"> {
+  readonly spec: ContainerSpec;
+  /** `undefined` for a process. */
+  readonly dockerName: string | undefined;
+}
+
+/** Describes how to reach a container. Throws `bad-request` unless it is running. */
+export function createStreamTarget(
+  container: TargetContainer,
+  { node, engine, processes }: TargetOptions,
+): StreamTarget {
+  const { task, spec, dockerName } = container;
+  const notRunning = new BadRequestError(
+    `Container ${getContainerName(spec)} of task ${task.id} is not running`,
+  );
+  if (!isRunning(task, spec)) throw notRunning;
+  if (dockerName !== undefined && engine !== undefined)
+    return { kind: "container", spec, engine, dockerName };
+  if (dockerName !== undefined || processes === undefined) throw notRunning;
+  return {
+    kind: "process",
+    spec,
+    ports: task.status.ports,
+    async getContext(user) {
+      const work = await buildProcessWork(
+        { ...container, spec: user ? { ...spec, User: user } : spec },
+        { node, sandboxes: processes.sandboxes },
+      );
+      if (work === undefined) throw notRunning;
+      return (await buildExecContext(withOptionalData(work), task.status.ports, processes)).context;
+    },
+  };
+}
+
+/** A task with a health check is `starting` until the check passes. */
+function isRunning({ status }: TaskRow, spec: ContainerSpec): boolean {
+  if (status.state !== "starting" && status.state !== "running") return false;
+  const own = status.containers?.find(({ name }) => name === getContainerName(spec));
+  return own === undefined || own.state === "running";
+}
+
+/** Returns the assignment that started a process, or `undefined` if its sandbox has ended. */
+async function buildProcessWork(
+  { task, assigned, spec }: TargetContainer,
+  { node, sandboxes }: { readonly node: NodeIdentity; readonly sandboxes: SandboxDriver },
+): Promise<TaskAssignment | undefined> {
+  const run = selectRun(task, task.status, { container: spec.Name });
+  if (run === undefined)
+    return { task: { ...task, spec: { ...task.spec, ContainerSpec: spec } }, assigned };
+  const sandbox = await sandboxes.find({ task, assigned });
+  if (sandbox === undefined) return undefined;
+  const fields = getTaskFields(task, sandbox, node);
+  return { task, assigned, run: { ...run, spec, sandbox, fields } };
+}

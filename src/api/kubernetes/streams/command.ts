@@ -1,0 +1,88 @@
+import { createWebSocketStream, type WebSocket } from "ws";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/background.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { count, record } from "../../../lib/util/schema.ts";
+import type { StreamFrame, TaskStream } from "../../../model/index.ts";
+import type { CommandRequest } from "./requests.ts";
+import { writeToClient } from "./websocket.ts";
+
+/** Version 5 adds the message that closes a channel. */
+export const COMMAND_PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
+
+/** The first byte of each message. */
+const CHANNEL = { stdin: 0, stdout: 1, stderr: 2, status: 3, resize: 4, close: 255 } as const;
+const NORMAL_CLOSURE = 1000;
+
+const sizeSchema = record<{ Width: number; Height: number }>({ Width: count, Height: count });
+
+/** Serves exec or attach. Failures are reported on the status channel, where kubectl shows them. */
+export async function serveCommand(
+  webSocket: WebSocket,
+  { stdout, stderr }: CommandRequest,
+  opening: Promise<TaskStream>,
+): Promise<void> {
+  const client = createWebSocketStream(webSocket, {
+    readableObjectMode: true,
+    readableHighWaterMark: 1,
+  }).on("error", () => undefined);
+  const write = (channel: number, data: Uint8Array): Promise<void> =>
+    writeToClient(client, Buffer.concat([Buffer.of(channel), data]));
+  // If the stream fails to open, the messages are still read, to complete the closing handshake.
+  const opened = opening.catch(() => undefined);
+  const close = async (): Promise<void> => (await opened)?.close();
+  webSocket.once("close", () => void close());
+  runInBackground(forwardInput(client, opened), () => webSocket.terminate());
+  let status: object;
+  try {
+    const code = await (await opening).readOutput(async (frame) => {
+      if (frame.kind === "data" && stdout) await write(CHANNEL.stdout, frame.data);
+      if (frame.kind === "stderr" && stderr) await write(CHANNEL.stderr, frame.data);
+    });
+    status = buildExitStatus(code);
+  } catch (error) {
+    crashOnBug(error);
+    status = { status: "Failure", reason: "InternalError", message: getErrorMessage(error) };
+  }
+  const result = Buffer.from(JSON.stringify({ metadata: {}, ...status }));
+  client.write(Buffer.concat([Buffer.of(CHANNEL.status), result]), () =>
+    webSocket.close(NORMAL_CLOSURE),
+  );
+  await close();
+}
+
+async function forwardInput(
+  messages: AsyncIterable<Buffer | string>,
+  opened: Promise<TaskStream | undefined>,
+): Promise<void> {
+  for await (const message of messages) {
+    const frames = decodeMessage(typeof message === "string" ? Buffer.from(message) : message);
+    await (await opened)?.send(frames);
+  }
+}
+
+function decodeMessage(message: Buffer): readonly StreamFrame[] {
+  const data = message.subarray(1);
+  switch (message[0]) {
+    case CHANNEL.stdin:
+      return [{ kind: "data", data }];
+    case CHANNEL.close:
+      return data[0] === CHANNEL.stdin ? [{ kind: "end" }] : [];
+    case CHANNEL.resize: {
+      const { Width, Height } = sizeSchema(JSON.parse(data.toString()), "size");
+      return [{ kind: "resize", columns: Width, rows: Height }];
+    }
+    default:
+      return [];
+  }
+}
+
+function buildExitStatus(code: number): object {
+  if (code === 0) return { status: "Success" };
+  return {
+    status: "Failure",
+    reason: "NonZeroExitCode",
+    message: `command terminated with non-zero exit code: ${code}`,
+    details: { causes: [{ reason: "ExitCode", message: String(code) }] },
+  };
+}

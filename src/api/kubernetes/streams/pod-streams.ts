@@ -1,0 +1,102 @@
+import type { ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
+import { createWebSocketStream } from "ws";
+import { runInBackground } from "../../../lib/util/background.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { openTaskStream, type StreamRequest, type TaskStream } from "../../../model/index.ts";
+import { badRequest } from "../../../model/kubernetes/schema/index.ts";
+import type { KubernetesApiOptions, PodStreamRequest, PodStreams } from "../interfaces.ts";
+import { COMMAND_PROTOCOLS, serveCommand } from "./command.ts";
+import { PORT_FORWARD_PROTOCOL, PortForwarder } from "./port-forward.ts";
+import { getPodTask, parseCommandRequest, parseLogRequest } from "./requests.ts";
+import { acceptWebSocket, type Upgrade, writeToClient } from "./websocket.ts";
+
+const SPDY = "SPDY/3.1";
+
+type Options = Pick<KubernetesApiOptions, "backend" | "clock" | "logger">;
+
+/** Serves the streams of pods through streams to their tasks. */
+export class TaskPodStreams implements PodStreams {
+  readonly #options: Options;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  async serve(podRequest: PodStreamRequest, response: ServerResponse): Promise<void> {
+    if (podRequest.name !== "log") throw badRequest("Upgrade request required");
+    const { request, limitBytes } = parseLogRequest(podRequest, this.#options.clock.wall());
+    const stream = await this.#open(request, podRequest);
+    if (response.destroyed) return stream.close();
+    response.once("close", () => void stream.close());
+    response.writeHead(200, { "Content-Type": "text/plain" }).flushHeaders();
+    let remaining = limitBytes;
+    try {
+      await stream.readOutput(async (frame) => {
+        if (!("data" in frame)) return;
+        await writeToClient(response, frame.data.subarray(0, Math.max(0, remaining)));
+        remaining -= frame.data.length;
+        if (remaining <= 0) await stream.close();
+      });
+    } catch (error) {
+      // A broken connection tells the client that the logs are incomplete.
+      if (remaining > 0) response.destroy();
+      this.#logFailure(error);
+    }
+    response.end();
+  }
+
+  async upgrade(podRequest: PodStreamRequest, socket: Duplex, head: Buffer): Promise<void> {
+    const upgrade = { message: podRequest.message, socket, head };
+    if (podRequest.name === "log") throw badRequest("logs are served without a protocol upgrade");
+    if (podRequest.name === "portforward") return this.#forwardPorts(podRequest, upgrade);
+    const command = parseCommandRequest(podRequest);
+    const webSocket = acceptWebSocket(upgrade, COMMAND_PROTOCOLS, this.#options.clock);
+    if (webSocket !== undefined)
+      await serveCommand(webSocket, command, this.#open(command.request, podRequest));
+  }
+
+  #forwardPorts(podRequest: PodStreamRequest, upgrade: Upgrade): void {
+    const task = getPodTask(podRequest.pod);
+    const client = this.#acceptSpdy(upgrade);
+    if (client === undefined) return;
+    const forwarder = new PortForwarder(client, (port) =>
+      this.#open({ ...task, action: { kind: "connect", port } }, podRequest),
+    );
+    runInBackground(forwarder.run(), (error) => this.#logFailure(error));
+  }
+
+  /** kubectl tunnels SPDY through a WebSocket, while Go programs often use it directly. */
+  #acceptSpdy(upgrade: Upgrade): Duplex | undefined {
+    const { message, socket, head } = upgrade;
+    if (message.headers.upgrade?.toUpperCase() === SPDY) {
+      socket.write(
+        `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${SPDY}\r\n` +
+          `X-Stream-Protocol-Version: ${PORT_FORWARD_PROTOCOL}\r\n\r\n`,
+      );
+      socket.unshift(head);
+      return socket;
+    }
+    const protocols = [`${SPDY}+${PORT_FORWARD_PROTOCOL}`];
+    const webSocket = acceptWebSocket(upgrade, protocols, this.#options.clock);
+    if (webSocket === undefined) return undefined;
+    const client = createWebSocketStream(webSocket).on("error", () => undefined);
+    webSocket.once("close", () => client.destroy());
+    return client;
+  }
+
+  async #open(request: StreamRequest, { token }: PodStreamRequest): Promise<TaskStream> {
+    try {
+      return await openTaskStream(this.#options.backend, request, token);
+    } catch (error) {
+      // The pod exists, so a missing task or a node that is down is not an internal error.
+      const isUnusable =
+        error instanceof KvorumError && (error.code === "not-found" || error.code === "conflict");
+      throw isUnusable ? badRequest(error.message) : error;
+    }
+  }
+
+  #logFailure(error: unknown): void {
+    this.#options.logger.debug("A pod's stream ended early", { error: getErrorMessage(error) });
+  }
+}

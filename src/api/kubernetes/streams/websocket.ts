@@ -1,0 +1,63 @@
+import type { IncomingMessage } from "node:http";
+import type { Duplex, Writable } from "node:stream";
+import { type WebSocket, WebSocketServer } from "ws";
+import type { Clock } from "../../../lib/platform/index.ts";
+import { badRequest } from "../../../model/kubernetes/schema/index.ts";
+import { MAX_MESSAGE_BYTES, PING_INTERVAL_MS } from "./limits.ts";
+
+const PROTOCOL_HEADER = "sec-websocket-protocol";
+
+export interface Upgrade {
+  readonly message: IncomingMessage;
+  readonly socket: Duplex;
+  readonly head: Buffer;
+}
+
+/**
+ * Completes a WebSocket handshake with the first of `protocols` that the client offers. Returns
+ * `undefined` if the handshake was invalid, in which case the client has received an error.
+ */
+export function acceptWebSocket(
+  { message, socket, head }: Upgrade,
+  protocols: readonly string[],
+  clock: Clock,
+): WebSocket | undefined {
+  const offered = (message.headers[PROTOCOL_HEADER] ?? "").split(",").map((name) => name.trim());
+  const protocol = protocols.find((name) => offered.includes(name));
+  if (protocol === undefined)
+    throw badRequest(
+      `this server requires a WebSocket with the subprotocol ${protocols.join(" or ")}; use kubectl 1.30 or later`,
+    );
+  // `ws` rejects the slash in the name of the port-forward protocol.
+  delete message.headers[PROTOCOL_HEADER];
+  const server = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES });
+  server.on("headers", (headers) => headers.push(`Sec-WebSocket-Protocol: ${protocol}`));
+  let accepted: WebSocket | undefined;
+  // Without `verifyClient`, the callback is synchronous.
+  server.handleUpgrade(message, socket, head, (webSocket) => {
+    accepted = webSocket;
+    pingUntilClosed(webSocket, clock);
+  });
+  return accepted;
+}
+
+function pingUntilClosed(webSocket: WebSocket, clock: Clock): void {
+  const ping = (): void => {
+    if (webSocket.bufferedAmount === 0) webSocket.ping();
+    timer = clock.after(PING_INTERVAL_MS, ping);
+  };
+  let timer = clock.after(PING_INTERVAL_MS, ping);
+  webSocket.once("close", () => timer[Symbol.dispose]());
+}
+
+/** Writes with backpressure. Also resolves if the client has disconnected. */
+export function writeToClient(client: Writable, data: Uint8Array): Promise<void> {
+  if (client.destroyed || client.writableEnded || client.write(data)) return Promise.resolve();
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      client.off("drain", finish).off("close", finish);
+      resolve();
+    };
+    client.on("drain", finish).on("close", finish);
+  });
+}

@@ -1,0 +1,153 @@
+import { constants } from "node:os";
+import { runInBackground } from "../../lib/util/background.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
+import type { ExecAction, TaskStream } from "../../model/index.ts";
+import type { Terminal } from "../command.ts";
+import { FlagError } from "../flags.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
+import { type EngineApi, EngineResponseError } from "./engine-api.ts";
+import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { openHttpStream } from "./stream-api.ts";
+
+export const serviceExec: DockerCommand = {
+  usage: "service exec [OPTIONS] SERVICE|SERVICE.SLOT|TASK COMMAND [ARG...]",
+  help: "Run a command in a running task on any node",
+  flags: [
+    { name: "container", kind: "string", help: "Container of the task (default: the main one)" },
+    { name: "env", short: "e", kind: "strings", help: "Set environment variables" },
+    { name: "interactive", short: "i", kind: "bool", help: "Pass standard input to the command" },
+    { name: "tty", short: "t", kind: "bool", help: "Allocate a pseudo-TTY" },
+    {
+      name: "user",
+      short: "u",
+      kind: "string",
+      help: "Username or UID (<name|uid>[:<group|gid>])",
+    },
+    { name: "workdir", short: "w", kind: "string", help: "Working directory of the command" },
+  ],
+  hasRawOutput: true,
+  runsProgram: true,
+  minArgs: 2,
+  async run(call) {
+    const { api, args, flags, terminal } = call;
+    if (!api.isAgentApi)
+      throw new FlagError("service exec needs the agent's HTTP API; remove --engine-api");
+    const action = buildAction(call);
+    if (action.tty && action.stdin && !process.stdin.isTTY)
+      throw new FlagError("the input device is not a TTY; remove -t");
+    const taskId = await findTask(api, args[0] ?? "");
+    const container = flags.string("container") || undefined;
+    try {
+      const stream = await openHttpStream(api.client, { taskId, container, action });
+      return await runSession(stream, action, terminal);
+    } catch (error) {
+      throw error instanceof KvorumError ? new EngineResponseError(500, error.message) : error;
+    }
+  },
+};
+
+function buildAction({ args, flags, terminal }: DockerCommandContext): ExecAction {
+  // As in Docker, a name without a value copies the local variable.
+  const env = flags.strings("env").flatMap((variable) => {
+    if (variable.includes("=")) return [variable];
+    const value = terminal.env[variable];
+    return value === undefined ? [] : [`${variable}=${value}`];
+  });
+  return {
+    kind: "exec",
+    command: args.slice(args[1] === "--" ? 2 : 1),
+    stdin: flags.bool("interactive"),
+    tty: flags.bool("tty"),
+    env,
+    user: flags.string("user"),
+    directory: flags.string("workdir"),
+  };
+}
+
+/** Resolves a name to a task ID. For a service, selects the running task with the lowest slot. */
+async function findTask(api: EngineApi, name: string): Promise<string> {
+  const [, prefix = "", slot = ""] = /^(.+?)\.(\w+)(?:\.\w+)?$/.exec(name) ?? [];
+  const service = await findObject(api, "services", name);
+  const parent = service ?? (await findObject(api, "services", prefix));
+  if (parent === undefined) {
+    const task = await findObject(api, "tasks", name);
+    if (task === undefined) throw new EngineResponseError(404, `no such task or service: ${name}`);
+    return getStringAt(task, "ID");
+  }
+  const tasks = await api.list("/tasks", { filters: { service: [getStringAt(parent, "ID")] } });
+  const isSelected = (task: JsonObject): boolean => {
+    const position = getNumberAt(task, "Slot") || getStringAt(task, "NodeID");
+    const fullName = `${prefix}.${position}.${getStringAt(task, "ID")}`;
+    return service !== undefined || (String(position) === slot && fullName.startsWith(name));
+  };
+  const isStopping = (task: JsonObject): number =>
+    Number(getStringAt(task, "DesiredState") !== "running");
+  const [task] = tasks
+    .filter((one) => getStringAt(getObjectAt(one, "Status"), "State") === "running")
+    .filter(isSelected)
+    .sort(
+      (a, b) => isStopping(a) - isStopping(b) || getNumberAt(a, "Slot") - getNumberAt(b, "Slot"),
+    );
+  if (task === undefined) throw new EngineResponseError(404, `${name} has no running task`);
+  return getStringAt(task, "ID");
+}
+
+async function findObject(
+  api: EngineApi,
+  kind: "services" | "tasks",
+  name: string,
+): Promise<JsonObject | undefined> {
+  try {
+    return name === "" ? undefined : await api.object(`/${kind}/${encodeURIComponent(name)}`);
+  } catch (error) {
+    if (error instanceof EngineResponseError && error.status === 404) return undefined;
+    throw error;
+  }
+}
+
+/** Connects this process's standard streams to the command, and returns its exit code. */
+async function runSession(
+  stream: TaskStream,
+  { stdin, tty }: ExecAction,
+  terminal: Terminal,
+): Promise<number> {
+  let signalCode: number | undefined;
+  const stop = (signal: keyof typeof constants.signals): void => {
+    signalCode = 128 + constants.signals[signal];
+    void stream.close();
+  };
+  using _interrupt = terminal.onInterrupt(stop);
+  const resize = (): void => {
+    const { isTTY, columns, rows } = process.stdout;
+    if (tty && isTTY) void stream.send([{ kind: "resize", columns, rows }]);
+  };
+  process.stdout.on("resize", resize);
+  resize();
+  if (stdin && tty) process.stdin.setRawMode(true);
+  if (stdin) runInBackground(forwardInput(stream), () => void stream.send([{ kind: "end" }]));
+  try {
+    return await stream.readOutput(async (frame) => {
+      if (!("data" in frame)) return;
+      const output = frame.kind === "data" ? process.stdout : process.stderr;
+      if (await new Promise((resolve) => output.write(frame.data, resolve))) stop("SIGPIPE");
+    });
+  } catch (error) {
+    if (signalCode === undefined) throw error;
+    return signalCode;
+  } finally {
+    process.stdout.off("resize", resize);
+    if (stdin && tty) process.stdin.setRawMode(false);
+    if (stdin) process.stdin.destroy();
+    await stream.close();
+  }
+}
+
+async function forwardInput(stream: TaskStream): Promise<void> {
+  const chunks: AsyncIterable<Buffer> = process.stdin;
+  for await (const data of chunks) {
+    await stream.send([{ kind: "data", data }]);
+    if (stream.signal.aborted) return;
+  }
+  await stream.send([{ kind: "end" }]);
+}

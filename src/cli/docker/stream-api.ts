@@ -1,0 +1,41 @@
+import type { Client } from "../../api/client/index.ts";
+import { flag, list, object, oneOf, text } from "../../lib/util/schema.ts";
+import {
+  encodeJsonFrame,
+  jsonFrameSchema,
+  type StreamRequest,
+  TaskStream,
+} from "../../model/index.ts";
+import { EngineResponseError } from "./engine-api.ts";
+
+const outcomeSchema = oneOf("sent", "full", "closed");
+
+/** Opens a stream to a task through an agent's HTTP API. */
+export async function openHttpStream(client: Client, request: StreamRequest): Promise<TaskStream> {
+  const post = async (path: string, body: object): Promise<Readonly<Record<string, unknown>>> => {
+    const response = await client.call("POST", `/v1/workload/${path}`, {
+      body: JSON.stringify(body),
+    });
+    const content = response.body.toString("utf8");
+    if (response.status !== 200) throw new EngineResponseError(response.status, content.trim());
+    return object(JSON.parse(content), "response");
+  };
+  const key = text((await post("streams", request))["key"], "key");
+  const stream = new TaskStream({
+    async send(frames) {
+      const { outcome } = await post("stream/send", { key, frames: frames.map(encodeJsonFrame) });
+      return outcomeSchema(outcome, "outcome");
+    },
+    async receive() {
+      const { frames, isClosed } = await post("stream/receive", { key });
+      return {
+        frames: list(jsonFrameSchema)(frames, "frames"),
+        isClosed: flag(isClosed, "isClosed"),
+      };
+    },
+    keepAlive: async () => flag((await post("stream/keep-alive", { key }))["isAlive"], "isAlive"),
+    close: async () => void (await post("stream/close", { key })),
+  });
+  await stream.waitUntilReady();
+  return stream;
+}

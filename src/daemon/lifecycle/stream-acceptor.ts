@@ -1,0 +1,77 @@
+import type { Runner } from "../../agent/tasks/index.ts";
+import type { Logger } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import {
+  type Backend,
+  createStreamTransport,
+  STREAMS_EVENT,
+  type StreamOffer,
+  TaskStream,
+} from "../../model/index.ts";
+
+export interface StreamAcceptorOptions {
+  readonly nodeId: string;
+  readonly backend: Backend;
+  readonly runner: Pick<Runner, "serveStream">;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Serves the streams that the leader offers to this node. Any member can send a gossip event, so
+ * an event only prompts the node to query the leader.
+ */
+export class StreamAcceptor {
+  readonly #options: StreamAcceptorOptions;
+  readonly #streams = new Map<string, TaskStream | undefined>();
+  #isPolling = false;
+
+  constructor(options: StreamAcceptorOptions) {
+    this.#options = options;
+    options.signal.addEventListener("abort", () => {
+      for (const stream of this.#streams.values()) void stream?.close();
+    });
+  }
+
+  /** Handles a LAN pool event. */
+  receive({ name, payload }: { readonly name: string; readonly payload: Uint8Array }): void {
+    if (name !== STREAMS_EVENT || this.#isPolling) return;
+    if (Buffer.from(payload).toString() !== this.#options.nodeId) return;
+    this.#isPolling = true;
+    this.#run(this.#poll().finally(() => (this.#isPolling = false)));
+  }
+
+  /** Polls until a poll times out, so that streams in quick succession need no gossip. */
+  async #poll(): Promise<void> {
+    const { backend, nodeId, signal } = this.#options;
+    const request = { nodeId, options: { datacenter: "", token: "" } };
+    while (!signal.aborted) {
+      const offers = await backend.call("Stream.Accept", request);
+      if (offers.length === 0) return;
+      for (const offer of offers) if (!this.#streams.has(offer.key)) this.#run(this.#serve(offer));
+    }
+  }
+
+  async #serve({ key, request }: StreamOffer): Promise<void> {
+    const { backend, runner, signal } = this.#options;
+    const transport = createStreamTransport(backend, key);
+    this.#streams.set(key, undefined);
+    try {
+      // Claim the offer first, so that a repeated or withdrawn offer runs no command.
+      if ((await transport.send([])) === "closed" || signal.aborted) return await transport.close();
+      const stream = new TaskStream(transport);
+      this.#streams.set(key, stream);
+      await runner.serveStream(request, stream);
+    } finally {
+      await this.#streams.get(key)?.close();
+      this.#streams.delete(key);
+    }
+  }
+
+  #run(task: Promise<void>): void {
+    runInBackground(task, (error) =>
+      this.#options.logger.debug("Failed to serve a stream", { error: getErrorMessage(error) }),
+    );
+  }
+}

@@ -1,0 +1,171 @@
+import {
+  bytes,
+  count,
+  finite,
+  flag,
+  integer,
+  list,
+  object,
+  oneOf,
+  optional,
+  record,
+  type Schema,
+  text,
+  throwSchemaError,
+  variants,
+} from "../../lib/util/schema.ts";
+import { defineWriteMethod, returns } from "../method.ts";
+import type { TaskLogOptions } from "./logs.ts";
+
+/** Maximum size of the frames in one `Stream.Send` call, as measured by `getFrameSize`. */
+export const MAX_STREAM_SEND_BYTES = 256 * 1024;
+/** Approximate memory of a frame besides its data, so that empty frames count too. */
+const FRAME_OVERHEAD_BYTES = 128;
+
+export interface ExecAction {
+  readonly kind: "exec";
+  readonly command: readonly string[];
+  readonly stdin: boolean;
+  readonly tty: boolean;
+  /** Additional variables, as `NAME=value`. */
+  readonly env?: readonly string[] | undefined;
+  readonly user?: string | undefined;
+  readonly directory?: string | undefined;
+}
+
+export type StreamAction =
+  | ExecAction
+  | { readonly kind: "attach"; readonly stdin: boolean }
+  /** Connects to a TCP port of the task. */
+  | { readonly kind: "connect"; readonly port: number }
+  | { readonly kind: "logs"; readonly options: TaskLogOptions; readonly timestamps: boolean };
+
+export interface StreamRequest {
+  readonly taskId: string;
+  /** Defaults to the task's main container. */
+  readonly container?: string | undefined;
+  /** If set, the task must be the instance with this namespace and name. */
+  readonly instance?: { readonly namespace: string; readonly name: string } | undefined;
+  readonly action: StreamAction;
+}
+
+/**
+ * The node first sends `ready` or `error`, and ends the stream with `exit` or `error`. `data` is
+ * standard input, standard output or TCP data, and `end` half-closes it.
+ */
+export type StreamFrame =
+  | { readonly kind: "data" | "stderr"; readonly data: Uint8Array }
+  | { readonly kind: "ready" | "end" }
+  | { readonly kind: "resize"; readonly columns: number; readonly rows: number }
+  | { readonly kind: "exit"; readonly code: number }
+  | { readonly kind: "error"; readonly message: string };
+
+/** An authorized request, together with the key to the node's end of the stream. */
+export interface StreamOffer {
+  readonly key: string;
+  readonly request: StreamRequest;
+}
+
+export interface ReceivedFrames {
+  readonly frames: readonly StreamFrame[];
+  /** True if no more frames will follow. */
+  readonly isClosed: boolean;
+}
+
+/** `full` means that nothing was sent and the caller should try again. */
+export type SendOutcome = "sent" | "full" | "closed";
+
+export function getFrameSize(frame: StreamFrame): number {
+  const payload = "data" in frame ? frame.data : "message" in frame ? frame.message : "";
+  return FRAME_OVERHEAD_BYTES + payload.length;
+}
+
+type Frame<Kind> = StreamFrame & { readonly kind: Kind };
+type Action<Kind> = Extract<StreamAction, { readonly kind: Kind }>;
+
+const dataFrame = record<Extract<StreamFrame, { readonly data: Uint8Array }>>({
+  kind: oneOf("data", "stderr"),
+  data: bytes,
+});
+const emptyFrame = record<{ readonly kind: "ready" | "end" }>({ kind: oneOf("ready", "end") });
+
+const streamFrameSchema = variants<StreamFrame>("kind", {
+  data: dataFrame,
+  stderr: dataFrame,
+  ready: emptyFrame,
+  end: emptyFrame,
+  resize: record<Frame<"resize">>({ kind: oneOf("resize"), columns: count, rows: count }),
+  exit: record<Frame<"exit">>({ kind: oneOf("exit"), code: integer }),
+  error: record<Frame<"error">>({ kind: oneOf("error"), message: text }),
+});
+
+/** Converts a frame for the HTTP API, where data is base64. */
+export function encodeJsonFrame(frame: StreamFrame): object {
+  return "data" in frame ? { ...frame, data: Buffer.from(frame.data).toString("base64") } : frame;
+}
+
+export const jsonFrameSchema: Schema<StreamFrame> = (value, path) => {
+  const frame = object(value, path);
+  const data = optional(text)(frame["data"], `${path}.data`);
+  if (data !== undefined && !/^[\w+/-]*={0,2}$/.test(data))
+    throwSchemaError("base64", `${path}.data`);
+  return streamFrameSchema(
+    { ...frame, data: data === undefined ? data : Buffer.from(data, "base64") },
+    path,
+  );
+};
+
+export const streamRequestSchema = record<StreamRequest>({
+  taskId: text,
+  container: optional(text),
+  instance: optional(record<{ namespace: string; name: string }>({ namespace: text, name: text })),
+  action: variants<StreamAction>("kind", {
+    exec: record<ExecAction>({
+      kind: oneOf("exec"),
+      command: list(text),
+      stdin: flag,
+      tty: flag,
+      env: optional(list(text)),
+      user: optional(text),
+      directory: optional(text),
+    }),
+    attach: record<Action<"attach">>({ kind: oneOf("attach"), stdin: flag }),
+    connect: record<Action<"connect">>({ kind: oneOf("connect"), port: count }),
+    logs: record<Action<"logs">>({
+      kind: oneOf("logs"),
+      timestamps: flag,
+      options: record<TaskLogOptions>({
+        stdout: flag,
+        stderr: flag,
+        tail: integer,
+        sinceMs: finite,
+        untilMs: finite,
+        follow: flag,
+        container: optional(text),
+        previous: optional(flag),
+      }),
+    }),
+  }),
+});
+
+/**
+ * The leader relays each stream between a client and a node. Each of them gets a secret key to its
+ * end, which authorizes all further calls. The calls that wait return after a few seconds.
+ */
+export const STREAM_METHODS = {
+  /** Returns the client's key once the task's node has accepted the stream. */
+  "Stream.Open": defineWriteMethod({ request: streamRequestSchema }, returns<string>()),
+  /** Waits for streams to a node's tasks. A stream is offered again until its key is used. */
+  "Stream.Accept": defineWriteMethod({ nodeId: text }, returns<readonly StreamOffer[]>()),
+  /** Waits for buffer space and queues frames for the other end. */
+  "Stream.Send": defineWriteMethod(
+    { key: text, frames: list(streamFrameSchema) },
+    returns<SendOutcome>(),
+  ),
+  /** Waits for frames from the other end. */
+  "Stream.Receive": defineWriteMethod({ key: text }, returns<ReceivedFrames>()),
+  /** Keeps an end open and waits for the other end to close. Returns false after that. */
+  "Stream.KeepAlive": defineWriteMethod({ key: text }, returns<boolean>()),
+  /** Closes an end. A client still receives the frames that the node sent before closing. */
+  "Stream.Close": defineWriteMethod({ key: text }, returns<void>()),
+};

@@ -1,0 +1,240 @@
+import type { Clock, Platform } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  getFrameSize,
+  MAX_STREAM_SEND_BYTES,
+  newSwarmId,
+  type ReceivedFrames,
+  type SendOutcome,
+  type StreamFrame,
+  type StreamOffer,
+  type StreamRequest,
+} from "../../model/index.ts";
+import {
+  MAX_STREAM_BUFFER_BYTES,
+  MAX_STREAMS,
+  STREAM_IDLE_TIMEOUT_MS,
+  STREAM_OFFER_ATTEMPTS,
+  STREAM_OFFER_INTERVAL_MS,
+  STREAM_POLL_MS,
+} from "./limits.ts";
+
+/** Lets calls wait for a state change. */
+class Condition {
+  readonly #clock: Clock;
+  readonly #waiters = new Set<() => void>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
+  /** Resolves once `isMet` returns true after a notification, or after the timeout. */
+  async wait(isMet: () => boolean, timeoutMs: number): Promise<void> {
+    if (isMet()) return;
+    await new Promise<void>((resolve) => {
+      const finish = (): void => {
+        timer[Symbol.dispose]();
+        this.#waiters.delete(check);
+        resolve();
+      };
+      const check = (): void => (isMet() ? finish() : undefined);
+      const timer = this.#clock.after(timeoutMs, finish);
+      this.#waiters.add(check);
+    });
+  }
+
+  notify(): void {
+    for (const check of [...this.#waiters]) check();
+  }
+}
+
+interface End {
+  readonly key: string;
+  /** The frames that this end has yet to receive. */
+  inbox: StreamFrame[];
+  inboxBytes: number;
+  isUsed: boolean;
+  isClosed: boolean;
+  idleTimer?: Disposable;
+}
+
+/** A stream as one of its ends sees it. */
+interface Side {
+  readonly own: End;
+  readonly peer: End;
+  readonly isClient: boolean;
+  readonly changed: Condition;
+}
+
+/** The streams that a node has yet to accept. */
+interface NodeQueue {
+  readonly offers: Set<StreamOffer>;
+  readonly changed: Condition;
+}
+
+/** Relays frames between clients and the nodes of their tasks. Nothing is persisted. */
+export class StreamRelay {
+  readonly #platform: Pick<Platform, "clock" | "random">;
+  readonly #sides = new Map<string, Side>();
+  readonly #queues = new Map<string, NodeQueue>();
+
+  constructor(platform: Pick<Platform, "clock" | "random">) {
+    this.#platform = platform;
+  }
+
+  /**
+   * Offers an authorized request to a node, and returns the client's key once the node has accepted
+   * it. Calls `wakeNode` if the node is not polling for streams.
+   */
+  async open(nodeId: string, request: StreamRequest, wakeNode: () => void): Promise<string> {
+    if (this.#sides.size >= 2 * MAX_STREAMS)
+      throw new KvorumError(
+        "too-many-requests",
+        `Too many streams to tasks are open: the maximum is ${MAX_STREAMS}`,
+      );
+    const { own: client, peer: node, changed } = this.#createStream();
+    const offer = { key: node.key, request };
+    const isSettled = (): boolean => node.isUsed || node.isClosed;
+    try {
+      for (let attempt = 0; attempt < STREAM_OFFER_ATTEMPTS && !isSettled(); attempt++) {
+        const queue = this.#getQueue(nodeId);
+        queue.offers.add(offer);
+        if (queue.changed.hasWaiters) queue.changed.notify();
+        else wakeNode();
+        await changed.wait(isSettled, STREAM_OFFER_INTERVAL_MS);
+      }
+    } finally {
+      this.#queues.get(nodeId)?.offers.delete(offer);
+      this.#pruneQueue(nodeId);
+      if (!node.isUsed) for (const { key } of [client, node]) this.close(key);
+    }
+    if (node.isUsed) return client.key;
+    throw new KvorumError(
+      "timeout",
+      "The task's node did not accept the stream: it is unreachable or runs an older version",
+    );
+  }
+
+  async accept(nodeId: string): Promise<readonly StreamOffer[]> {
+    const queue = this.#getQueue(nodeId);
+    const isReady = (): boolean => queue.offers.size > 0 || this.#queues.get(nodeId) !== queue;
+    await queue.changed.wait(isReady, STREAM_POLL_MS);
+    const offers = [...queue.offers];
+    queue.offers.clear();
+    this.#pruneQueue(nodeId);
+    return offers;
+  }
+
+  async send(key: string, frames: readonly StreamFrame[]): Promise<SendOutcome> {
+    const size = frames.reduce((sum, frame) => sum + getFrameSize(frame), 0);
+    if (size > MAX_STREAM_SEND_BYTES)
+      throw new KvorumError("too-large", `The frames exceed ${MAX_STREAM_SEND_BYTES} bytes`);
+    const side = this.#use(key);
+    const { peer, changed } = side;
+    const hasSpace = (): boolean => peer.inboxBytes < MAX_STREAM_BUFFER_BYTES;
+    await changed.wait(() => hasSpace() || !isOpen(side), STREAM_POLL_MS);
+    if (!isOpen(side)) return "closed";
+    if (!hasSpace()) return "full";
+    peer.inbox.push(...frames);
+    peer.inboxBytes += size;
+    changed.notify();
+    return "sent";
+  }
+
+  async receive(key: string): Promise<ReceivedFrames> {
+    const side = this.#use(key);
+    const { own, changed } = side;
+    await changed.wait(() => own.inbox.length > 0 || !isOpen(side), STREAM_POLL_MS);
+    const frames = own.inbox;
+    own.inbox = [];
+    own.inboxBytes = 0;
+    changed.notify();
+    return { frames, isClosed: !isOpen(side) };
+  }
+
+  /**
+   * Keeps returning true while this end has unread frames, so that a slow reader does not expire
+   * after the other end has closed.
+   */
+  async keepAlive(key: string): Promise<boolean> {
+    const side = this.#use(key);
+    const isAlive = (): boolean => isOpen(side) || side.own.inbox.length > 0;
+    await side.changed.wait(() => !isAlive(), STREAM_POLL_MS);
+    return isAlive();
+  }
+
+  close(key: string): void {
+    const side = this.#sides.get(key);
+    if (side === undefined) return;
+    const { own, peer, changed } = side;
+    own.isClosed = true;
+    // Unread input must not keep a command running after its client has left.
+    for (const end of side.isClient ? [own, peer] : [own]) end.inbox = [];
+    own.idleTimer?.[Symbol.dispose]();
+    if (peer.isClosed) for (const end of [own, peer]) this.#sides.delete(end.key);
+    changed.notify();
+  }
+
+  /** Ends all streams when this server loses leadership. */
+  closeAll(): void {
+    for (const key of [...this.#sides.keys()]) this.close(key);
+    const queues = [...this.#queues.values()];
+    this.#queues.clear();
+    for (const { changed } of queues) changed.notify();
+  }
+
+  /** Returns the client's side of a new stream. */
+  #createStream(): Side {
+    const createEnd = (): End => {
+      const key = newSwarmId(this.#platform.random);
+      const end = { key, inbox: [], inboxBytes: 0, isUsed: false, isClosed: false };
+      this.#resetIdleTimer(end);
+      return end;
+    };
+    const changed = new Condition(this.#platform.clock);
+    const side = { own: createEnd(), peer: createEnd(), isClient: true, changed };
+    this.#sides.set(side.own.key, side);
+    this.#sides.set(side.peer.key, { own: side.peer, peer: side.own, isClient: false, changed });
+    return side;
+  }
+
+  #use(key: string): Side {
+    const side = this.#sides.get(key);
+    if (side === undefined || side.own.isClosed)
+      throw new KvorumError(
+        "permission-denied",
+        "Unknown stream key: the stream has ended, or the leader has changed",
+      );
+    side.own.isUsed = true;
+    this.#resetIdleTimer(side.own);
+    side.changed.notify();
+    return side;
+  }
+
+  #resetIdleTimer(end: Pick<End, "key" | "idleTimer">): void {
+    end.idleTimer?.[Symbol.dispose]();
+    end.idleTimer = this.#platform.clock.after(STREAM_IDLE_TIMEOUT_MS, () => this.close(end.key));
+  }
+
+  #getQueue(nodeId: string): NodeQueue {
+    const queue = this.#queues.get(nodeId) ?? {
+      offers: new Set(),
+      changed: new Condition(this.#platform.clock),
+    };
+    this.#queues.set(nodeId, queue);
+    return queue;
+  }
+
+  #pruneQueue(nodeId: string): void {
+    const queue = this.#queues.get(nodeId);
+    if (queue?.offers.size === 0 && !queue.changed.hasWaiters) this.#queues.delete(nodeId);
+  }
+}
+
+function isOpen({ own, peer }: Side): boolean {
+  return !own.isClosed && !peer.isClosed;
+}

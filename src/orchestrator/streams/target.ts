@@ -1,0 +1,49 @@
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { usesHost } from "../control/host-privileges.ts";
+import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
+
+const MAX_PORT = 65_535;
+
+/**
+ * Validates a request and returns its task. Calls `checkHost` if the stream would give access to a
+ * task with host privileges.
+ */
+export function resolveStreamTarget(
+  view: SwarmView,
+  request: StreamRequest,
+  checkHost: () => void,
+): TaskRow {
+  validateRequest(request);
+  const { taskId, instance, action } = request;
+  const task = view.tasks.get(taskId);
+  if (task === undefined || (instance !== undefined && !isInstance(task, instance)))
+    throw new KvorumError("not-found", `Task ${taskId} not found`);
+  if (action.kind !== "logs" && hasHostAccess(view, task)) checkHost();
+  const node = view.nodes.get(task.nodeId);
+  if (node === undefined) throw new BadRequestError(`Task ${taskId} is not assigned to a node`);
+  if (node.status.state === "down")
+    throw new KvorumError("conflict", `Task ${taskId} is on node ${node.agentName}, which is down`);
+  return task;
+}
+
+function validateRequest(request: StreamRequest): void {
+  const { action } = request;
+  if (JSON.stringify(request).length > MAX_STREAM_REQUEST_LENGTH)
+    throw new KvorumError("too-large", `The command exceeds ${MAX_STREAM_REQUEST_LENGTH} bytes`);
+  if (action.kind === "exec" && action.command.length === 0)
+    throw new BadRequestError("No command specified");
+  if (action.kind === "connect" && (action.port < 1 || action.port > MAX_PORT))
+    throw new BadRequestError(`Invalid port ${action.port}: must be between 1 and ${MAX_PORT}`);
+}
+
+function isInstance(task: TaskRow, instance: NonNullable<StreamRequest["instance"]>): boolean {
+  return task.spec.Namespace === instance.namespace && getInstanceName(task) === instance.name;
+}
+
+/** Inspects the task's own spec, since its service may have dropped the privileges since. */
+function hasHostAccess(view: SwarmView, { spec, serviceName, networks }: TaskRow): boolean {
+  const Networks = networks.map(({ networkId }) => ({ Target: networkId }));
+  return usesHost(view, { Name: serviceName, Labels: {}, Mode: {}, TaskTemplate: spec, Networks });
+}

@@ -1,0 +1,144 @@
+import assert from "node:assert/strict";
+import { randomBytes, randomInt } from "node:crypto";
+import { describe, it } from "node:test";
+import { setImmediate as settle } from "node:timers/promises";
+import {
+  MAX_STREAM_SEND_BYTES,
+  type StreamFrame,
+  TaskStream,
+} from "../../../../src/model/index.ts";
+import {
+  MAX_STREAM_BUFFER_BYTES,
+  MAX_STREAMS,
+  STREAM_IDLE_TIMEOUT_MS,
+  STREAM_OFFER_ATTEMPTS,
+  STREAM_OFFER_INTERVAL_MS,
+} from "../../../../src/orchestrator/streams/limits.ts";
+import { StreamRelay } from "../../../../src/orchestrator/streams/relay.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+
+const REQUEST = { taskId: "task", action: { kind: "connect", port: 80 } } as const;
+
+class Harness {
+  readonly clock = new ManualClock();
+  readonly relay = new StreamRelay({
+    clock: this.clock,
+    random: { int: (below) => randomInt(below), bytes: randomBytes },
+  });
+  wakeUps = 0;
+
+  open(): Promise<string> {
+    return this.relay.open("node", REQUEST, () => this.wakeUps++);
+  }
+
+  async connect(): Promise<{ client: string; node: string }> {
+    const opening = this.open();
+    const [offer] = await this.relay.accept("node");
+    assert(offer !== undefined);
+    await this.relay.send(offer.key, []);
+    return { client: await opening, node: offer.key };
+  }
+
+  wrap(key: string): TaskStream {
+    return new TaskStream({
+      send: (frames) => this.relay.send(key, frames),
+      receive: () => this.relay.receive(key),
+      keepAlive: () => this.relay.keepAlive(key),
+      close: async () => this.relay.close(key),
+    });
+  }
+
+  async advance(ms: number): Promise<void> {
+    for (let elapsed = 0; elapsed < ms; elapsed += 1000) {
+      this.clock.advanceTo(this.clock.now() + 1000);
+      await settle();
+    }
+  }
+}
+
+function data(bytes: Uint8Array): StreamFrame {
+  return { kind: "data", data: bytes };
+}
+
+describe("stream relay", () => {
+  it("blocks a sender until the receiver reads, and loses no data", async () => {
+    const harness = new Harness();
+    const keys = await harness.connect();
+    const [client, node] = [harness.wrap(keys.client), harness.wrap(keys.node)];
+    const sent = randomBytes(4 * MAX_STREAM_BUFFER_BYTES);
+    let isSent = false;
+    void node.send([data(sent), { kind: "exit", code: 3 }]).then(() => {
+      isSent = true;
+      return node.close();
+    });
+    await harness.advance(2 * STREAM_IDLE_TIMEOUT_MS);
+    assert.equal(isSent, false);
+    const chunks: Uint8Array[] = [];
+    const code = await client.readOutput(async (frame) => {
+      if (frame.kind === "data") chunks.push(frame.data);
+    });
+    assert.equal(code, 3);
+    assert(Buffer.concat(chunks).equals(sent));
+  });
+
+  it("keeps a finished command's output for a slow client", async () => {
+    const harness = new Harness();
+    const keys = await harness.connect();
+    const client = harness.wrap(keys.client);
+    await harness.relay.send(keys.node, [{ kind: "exit", code: 5 }]);
+    harness.relay.close(keys.node);
+    await client.send([{ kind: "end" }]);
+    await harness.advance(2 * STREAM_IDLE_TIMEOUT_MS);
+    assert.equal(await client.readOutput(async () => undefined), 5);
+  });
+
+  it("aborts the node's end when the client vanishes with unread input", async () => {
+    const harness = new Harness();
+    const keys = await harness.connect();
+    const node = harness.wrap(keys.node);
+    await harness.relay.send(keys.client, [data(Buffer.from("unread"))]);
+    await harness.advance(STREAM_IDLE_TIMEOUT_MS - 1000);
+    assert.equal(node.signal.aborted, false);
+    await harness.advance(1000);
+    assert.equal(node.signal.aborted, true);
+  });
+
+  it("fails a stream without an exit code when leadership ends", async () => {
+    const harness = new Harness();
+    const client = harness.wrap((await harness.connect()).client);
+    const output = client.readOutput(async () => undefined);
+    harness.relay.closeAll();
+    await assert.rejects(output, { code: "unavailable" });
+  });
+
+  it("offers a stream only to its node, repeatedly, and withdraws it on timeout", async () => {
+    const harness = new Harness();
+    const timedOut = assert.rejects(harness.open(), { code: "timeout" });
+    const other = harness.relay.accept("other");
+    const [offer] = await harness.relay.accept("node");
+    await harness.advance(STREAM_OFFER_ATTEMPTS * STREAM_OFFER_INTERVAL_MS);
+    await timedOut;
+    assert.equal(harness.wakeUps, STREAM_OFFER_ATTEMPTS);
+    assert.deepEqual(await other, []);
+    await assert.rejects(harness.relay.send(offer?.key ?? "", []), { code: "permission-denied" });
+  });
+
+  it("does not wake a node that is polling", async () => {
+    const harness = new Harness();
+    const offers = harness.relay.accept("node");
+    void harness.open();
+    assert.deepEqual((await offers)[0]?.request, REQUEST);
+    assert.equal(harness.wakeUps, 0);
+  });
+
+  it("limits the size of a call and the number of streams", async () => {
+    const harness = new Harness();
+    const keys = await harness.connect();
+    const oversized = [data(Buffer.alloc(MAX_STREAM_SEND_BYTES))];
+    await assert.rejects(harness.relay.send(keys.client, oversized), { code: "too-large" });
+    for (let count = 1; count < MAX_STREAMS; count++) await harness.connect();
+    await assert.rejects(harness.open(), { code: "too-many-requests" });
+    for (const key of [keys.client, keys.node]) harness.relay.close(key);
+    await harness.connect();
+  });
+});

@@ -25,7 +25,6 @@ const BUSYBOX = "/bin/busybox";
  */
 const DOCKER_TIMEOUT_MS = 120_000;
 /** The busybox applets that tests run inside containers. */
-const APPLETS = ["sh", "sleep", "ping", "nslookup", "hostname", "cat", "stat", "id", "test", "rm"];
 
 /**
  * Returns the missing prerequisite for running Docker daemons with a cluster store, or `undefined`.
@@ -257,7 +256,9 @@ export async function buildBusyboxArchive(target: string): Promise<void> {
   mkdirSync(join(folder, "bin"));
   mkdirSync(join(folder, "tmp"));
   await copyFile(BUSYBOX, join(folder, "bin", "busybox"));
-  for (const applet of APPLETS) symlinkSync("busybox", join(folder, "bin", applet));
+  const applets = execFileSync(BUSYBOX, ["--list"], { encoding: "utf8" }).trim().split("\n");
+  for (const applet of applets)
+    if (applet !== "busybox") symlinkSync("busybox", join(folder, "bin", applet));
   execFileSync("tar", ["-C", folder, "-cf", target, "."]);
   rmSync(folder, { recursive: true });
 }

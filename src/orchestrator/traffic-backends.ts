@@ -60,7 +60,7 @@ export function toEndpointBackend(
     name: getInstanceName(task) ?? "",
     hostname: expandHostname(task, node),
     nodeId: node.id,
-    host: overlayAddress ?? node.status.address,
+    host: overlayAddress ?? task.status.address ?? node.status.address,
     ports: spec.Ports.flatMap((port) => mapEndpointPort(task, port) ?? []),
     networks,
   };

@@ -6,6 +6,7 @@ import type { EngineSettings } from "./runtime.ts";
 const NO_ENGINE = "none";
 /** Each spare sandbox uses about 4 MB and one of the 1,023 ports of a Linux bridge. */
 const MAX_SPARE_SANDBOXES = 250;
+const MAX_PORT = 65_535;
 
 /**
  * Reads `engine`, `engine_api`, `enable_process_tasks`, `spare_sandboxes` and `publish_path`.
@@ -34,8 +35,22 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
     api: readAddress(reader, "engine_api"),
     processes,
     spareSandboxes,
+    ingressPorts: readIngressPorts(reader),
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };
+}
+
+function readIngressPorts(reader: ConfigReader): EngineSettings["ingressPorts"] {
+  const read = (key: string, fallback: number): number => {
+    const port = reader.number(key, fallback);
+    if (port > MAX_PORT) reader.errors.push(`${key} must be at most ${MAX_PORT}, not ${port}`);
+    return port;
+  };
+  const http = read("ingress_http_port", 80);
+  const https = read("ingress_https_port", 443);
+  if (http > 0 && http === https)
+    reader.errors.push("ingress_http_port and ingress_https_port must differ");
+  return { http, https };
 }
 
 function readAddress(reader: ConfigReader, key: string): string {

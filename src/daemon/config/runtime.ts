@@ -116,6 +116,8 @@ export interface EngineSettings {
   readonly spareSandboxes: number;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
+  /** The ports on which this node serves HTTP routes. A port that is not positive is disabled. */
+  readonly ingressPorts: { readonly http: number; readonly https: number };
   /**
    * CIDR blocks that may connect to the node ports of tasks, in addition to the cluster's nodes.
    */

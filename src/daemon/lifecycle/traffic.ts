@@ -13,11 +13,20 @@ export function getPublishOptions({
   bindAddr,
   dataDir,
   engine,
-}: RuntimeConfig): Pick<TrafficRouterOptions, "file" | "hosts" | "firewall"> {
+}: RuntimeConfig): Pick<TrafficRouterOptions, "file" | "hosts" | "firewall" | "ingress"> {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
-  if (/^127\.|^::1$/.test(bindAddr)) return { file, hosts: [bindAddr], firewall: undefined };
+  const ingress: TrafficRouterOptions["ingress"] = {
+    ports: engine.ingressPorts,
+    load: async (options) => {
+      const { Ingress } = await import("../../agent/network/ingress/index.ts");
+      return new Ingress(options);
+    },
+  };
+  if (/^127\.|^::1$/.test(bindAddr))
+    return { file, ingress, hosts: [bindAddr], firewall: undefined };
   return {
     file,
+    ingress,
     hosts: ["::", "0.0.0.0"],
     firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs },
   };

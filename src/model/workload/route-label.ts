@@ -1,6 +1,6 @@
 import type { RouteSpec } from "./routing.ts";
-import type { TaskRow } from "./rows.ts";
-import type { Labels } from "./spec.ts";
+import type { ServiceRow, TaskRow } from "./rows.ts";
+import type { Labels, PortConfig } from "./spec.ts";
 
 /** A service label that lists HTTP routes as `[HOST][/PATH]:PORT`, separated by commas. */
 export const ROUTE_LABEL = "kvorum.route";
@@ -21,15 +21,29 @@ export function listLabelRoutes(labels: Labels): readonly LabelRoute[] {
   return splitRoutes(labels).flatMap((text) => parseRoute(text) ?? []);
 }
 
-/** Returns why a service's route labels are invalid, or `undefined` if they are valid or absent. */
+/** Returns why a service's route label is invalid, or `undefined` if it is valid. */
 export function getRouteLabelError(labels: Labels): string | undefined {
   const routes = splitRoutes(labels);
-  if (routes.length === 0 && (ROUTE_LABEL in labels || ROUTE_TLS_LABEL in labels))
-    return `label ${ROUTE_LABEL} must list at least one route, such as example.com/api:8080`;
-  const invalid = routes.find((text) => parseRoute(text) === undefined);
+  const invalid = routes.length === 0 ? "" : routes.find((text) => parseRoute(text) === undefined);
   return invalid === undefined
     ? undefined
-    : `invalid route "${invalid}" in label ${ROUTE_LABEL}: expected [HOST][/PATH]:PORT, such as example.com/api:8080`;
+    : `expected [HOST][/PATH]:PORT, such as example.com/api:8080, not "${invalid}"`;
+}
+
+/**
+ * Lists the ports that a service's tasks open on their nodes. Without a network, the ingress can
+ * reach a task only through such a port.
+ */
+export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
+  const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
+  if (!(ROUTE_LABEL in spec.Labels) || networks.length > 0) return endpoint.ports;
+  const routed = new Set(listLabelRoutes(spec.Labels).map(({ port }) => port));
+  for (const { TargetPort = 0, Protocol = "tcp" } of endpoint.ports)
+    if (Protocol === "tcp") routed.delete(TargetPort);
+  const added = [...routed].map(
+    (TargetPort): PortConfig => ({ Protocol: "tcp", TargetPort, PublishMode: "ingress" }),
+  );
+  return [...endpoint.ports, ...added];
 }
 
 /** Translates a service's route labels. Returns `undefined` if they define no route. */
@@ -51,13 +65,10 @@ export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined
 }
 
 /** Reports whether other nodes may send traffic to a task, which must then drain before it stops. */
-export function mayReceiveTraffic(
-  task: Pick<TaskRow, "spec" | "ports" | "networks" | "serviceLabels">,
-): boolean {
+export function mayReceiveTraffic(task: Pick<TaskRow, "spec" | "ports" | "networks">): boolean {
   return (
     task.networks.length > 0 ||
     task.spec.Namespace !== undefined ||
-    ROUTE_LABEL in task.serviceLabels ||
     task.ports.some(({ PublishMode }) => PublishMode !== "host")
   );
 }

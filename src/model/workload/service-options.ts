@@ -1,4 +1,5 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
 import type { Labels } from "./spec.ts";
 
 /** The label of each service option. Docker's API has no fields for them, so labels carry them. */
@@ -14,6 +15,8 @@ export const SERVICE_OPTION_LABELS = {
   drainMs: "kvorum.publish.drain",
   proxyProtocol: "kvorum.publish.proxy-protocol",
   publishLocally: "kvorum.publish.local",
+  routes: ROUTE_LABEL,
+  routeSecret: ROUTE_TLS_LABEL,
 } as const satisfies Record<keyof ServiceOptions, string>;
 
 /** The options of a service. An option is absent if its label is absent or invalid. */
@@ -39,6 +42,10 @@ export interface ServiceOptions {
   readonly proxyProtocol?: "v1" | "v2";
   /** Opens the ports only on nodes that run a task, and forwards only to local tasks. */
   readonly publishLocally?: boolean;
+  /** HTTP routes to the service, such as `example.com/api:8080`. */
+  readonly routes?: string;
+  /** The name of the secret with the certificate and key for those routes. */
+  readonly routeSecret?: string;
 }
 
 /** A label's value, or the reason why it is invalid. */
@@ -60,6 +67,11 @@ const PARSERS: {
   overlap: (text) => parseWord(text, "forbid", "allow", "replace"),
   drainMs: parseDurationLabel,
   proxyProtocol: (text) => parseWord(text, "v1", "v2"),
+  routes: (value) => {
+    const error = getRouteLabelError({ [ROUTE_LABEL]: value });
+    return error === undefined ? { value } : { error };
+  },
+  routeSecret: (value) => ({ value }),
   publishLocally: (text) => {
     const word = parseWord(text, "true", "false");
     return "error" in word ? word : { value: word.value === "true" };

@@ -1,4 +1,10 @@
-import type { TaskReasonBy, TaskRestarts, TaskRow, TaskState } from "../../model/index.ts";
+import {
+  listTaskPorts,
+  type TaskReasonBy,
+  type TaskRestarts,
+  type TaskRow,
+  type TaskState,
+} from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isPlaced } from "./node-loads.ts";
 import { getSlotKey } from "./service-tasks.ts";
@@ -50,7 +56,7 @@ export function addTask(
       ports: [],
     },
     networks: [],
-    ports: retained?.ports ?? service.endpoint.ports,
+    ports: retained?.ports ?? listTaskPorts(service),
     genericResources: [],
     jobIteration: service.job?.iteration,
     notBefore,

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { ServiceRow, TaskRow } from "../../model/index.ts";
+import { listTaskPorts, type ServiceRow, type TaskRow } from "../../model/index.ts";
 import { compilePlacement, type NodePredicate } from "./constraint-match.ts";
 import { hasStarted } from "./liveness.ts";
 import type { NodeLookup } from "./node-loads.ts";
@@ -48,7 +48,7 @@ export class SpecMatcher {
     const template = this.#service.spec.TaskTemplate;
     if (
       !haveSameWorkload(spec, template) ||
-      !haveSameTaskPorts(ports, this.#service.endpoint.ports)
+      !haveSameTaskPorts(ports, listTaskPorts(this.#service))
     )
       return "outdated";
     if (haveSamePlacement(spec, template)) return "current";

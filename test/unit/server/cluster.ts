@@ -56,6 +56,7 @@ export function createServerConfig(
       api: "",
       processes: false,
       spareSandboxes: 0,
+      ingressPorts: { http: 80, https: 443 },
       publishPath: "agent",
       taskPortAllowedCidrs: [],
     },

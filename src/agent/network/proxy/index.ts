@@ -1,5 +1,13 @@
+export { type Backend, Balancer } from "./balancer.ts";
 export type { EndpointNames } from "./endpoint-names.ts";
-export type { TrafficClient, VirtualAddresses } from "./interfaces.ts";
+export { getRouteBackends } from "./ingress-controller.ts";
+export type {
+  IngressOptions,
+  IngressProxy,
+  IngressState,
+  TrafficClient,
+  VirtualAddresses,
+} from "./interfaces.ts";
 export { getDrainTimeoutMs } from "./labels.ts";
 export type { TrafficPath } from "./path-selector.ts";
 export type { ServiceNames } from "./service-names.ts";

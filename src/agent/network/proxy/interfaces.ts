@@ -1,4 +1,10 @@
-import type { TrafficChanges, TrafficRequest } from "../../../model/index.ts";
+import type { Clock, Logger, Random } from "../../../lib/platform/index.ts";
+import type {
+  TrafficChanges,
+  TrafficIngress,
+  TrafficRequest,
+  TrafficService,
+} from "../../../model/index.ts";
 
 /** The cluster operations that the proxy depends on. */
 export interface TrafficClient {
@@ -23,4 +29,34 @@ export interface VirtualAddresses {
   readonly work: boolean;
   /** Applies service changes. Resolves once removed tasks no longer receive connections. */
   update(changes: Omit<TrafficChanges, "seen">, nodeId: string): Promise<void>;
+}
+
+/** The ports of the ingress proxy. A port that is not positive is disabled. */
+export interface IngressPorts {
+  readonly http: number;
+  readonly https: number;
+}
+
+export interface IngressOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Candidate listen addresses. The first one that can be bound is used. */
+  readonly hosts: readonly string[];
+  readonly ports: IngressPorts;
+  /** Returns the current routing table entry of a service or endpoint. */
+  findService(id: string): TrafficService | undefined;
+}
+
+export interface IngressState {
+  readonly config: TrafficIngress;
+  readonly openPorts: readonly number[];
+}
+
+/** Serves HTTP routes. */
+export interface IngressProxy extends Disposable {
+  /** IDs of the tasks that have requests in progress. */
+  readonly activeTasks: Iterable<string>;
+  /** Resolves once each port is open or known to be unavailable. */
+  update(state: IngressState): Promise<void>;
 }

@@ -71,6 +71,13 @@ export class PublishedPorts implements AsyncDisposable {
     return [...this.#open.values()].some(({ port, error }) => port === undefined && error === "");
   }
 
+  /** Reports whether a service, as opposed to an endpoint, publishes a TCP port. */
+  isPublishedByService(port: number): boolean {
+    return [...this.#open.values()].some(
+      ({ config, isEndpoint }) => !isEndpoint && getPortName(config) === `${port}/tcp`,
+    );
+  }
+
   /** Resolves when every port is either open or known to be unavailable. */
   async settled(): Promise<void> {
     while (this.#attempts.size > 0) await Promise.all(this.#attempts);

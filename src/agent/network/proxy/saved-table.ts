@@ -3,7 +3,7 @@ import type { Clock, Files, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { TrafficService } from "../../../model/index.ts";
+import type { TrafficRoute, TrafficService } from "../../../model/index.ts";
 import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";
 
 export interface RoutingTableStoreOptions {
@@ -18,6 +18,8 @@ export interface RoutingTableStoreOptions {
 export interface RoutingSnapshot {
   readonly nodeId: string;
   readonly services: readonly TrafficService[];
+  /** Certificates are not saved, because their keys must not reach the disk. */
+  readonly routes?: readonly TrafficRoute[];
 }
 
 const VERSION = 1;
@@ -112,6 +114,7 @@ function decode(bytes: Buffer): RoutingSnapshot {
   const services = body.toString("utf8").split("\n").slice(0, -1);
   return {
     nodeId: header.nodeId ?? "",
+    ...(header.routes && { routes: header.routes }),
     services: services.map((line): TrafficService => JSON.parse(line)),
   };
 }

@@ -13,7 +13,15 @@ import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TaskRow, TrafficChanges } from "../../../model/index.ts";
 import type { EndpointNames } from "./endpoint-names.ts";
-import type { HostLinks, TrafficClient, VirtualAddresses } from "./interfaces.ts";
+import { IngressController } from "./ingress-controller.ts";
+import type {
+  HostLinks,
+  IngressOptions,
+  IngressPorts,
+  IngressProxy,
+  TrafficClient,
+  VirtualAddresses,
+} from "./interfaces.ts";
 import {
   RETRY_MAX_MS,
   RETRY_MIN_MS,
@@ -54,6 +62,12 @@ export interface TrafficRouterOptions {
   /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
   readonly virtualAddresses?: VirtualAddresses | undefined;
   readonly hostLinks?: HostLinks | undefined;
+  /** If absent, this node serves no HTTP routes. */
+  readonly ingress?: {
+    readonly ports: IngressPorts;
+    /** Called when the first route appears. */
+    readonly load: (options: IngressOptions) => Promise<IngressProxy>;
+  };
 }
 
 /** Routes connections from published ports to the tasks of their services. */
@@ -62,6 +76,7 @@ export class TrafficRouter implements AsyncDisposable {
   readonly #table: RoutingTable;
   readonly #relays = new Relays();
   readonly #ports: PublishedPorts;
+  readonly #ingress: IngressController;
   readonly #saved: RoutingTableStore;
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
@@ -86,6 +101,9 @@ export class TrafficRouter implements AsyncDisposable {
     this.#table = new RoutingTable(options.virtualAddresses);
     const onOpen = (): void => runInBackground(this.#updateKernelRoutes(), this.#logError);
     this.#ports = new PublishedPorts({ ...options, relays: this.#relays, onOpen });
+    const { ports = { http: 0, https: 0 }, load } = options.ingress ?? {};
+    const findService = (id: string) => this.#table.get(id);
+    this.#ingress = new IngressController({ ...options, ports, findService }, load);
     this.#saved = new RoutingTableStore(options);
     const saved = this.#saved.read();
     // Without a data directory, tasks stop when the agent stops, so the firewall rules are removed
@@ -159,6 +177,7 @@ export class TrafficRouter implements AsyncDisposable {
     ]);
     await this.#ports[Symbol.asyncDispose]();
     this.#relays.closeAll();
+    this.#ingress[Symbol.dispose]();
     await this.#saved.flush();
   }
 
@@ -170,6 +189,7 @@ export class TrafficRouter implements AsyncDisposable {
       try {
         const busy = [
           ...this.#relays.busy((taskId) => this.#table.has(taskId)),
+          ...this.#ingress.activeTasks.filter((taskId) => !this.#table.has(taskId)),
           ...(this.#pathSelector?.busy ?? []),
         ];
         const { closed, opening } = this.#ports;
@@ -203,7 +223,7 @@ export class TrafficRouter implements AsyncDisposable {
         if (signal.aborted) return;
         waitMs = RETRY_MIN_MS;
         this.#hasHadBackends ||= hasBackendOn(port.nodeId, changes);
-        if (!changes.whole && changes.services.length + changes.removed.length === 0) {
+        if (isEmpty(changes)) {
           seen = changes.seen;
           continue;
         }
@@ -233,13 +253,17 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   #apply(changes: Omit<TrafficChanges, "seen">, nodeId: string): void {
+    const { hostLinks } = this.#options;
     this.#table.apply(changes);
-    this.#ports.update(changes, nodeId);
-    const networks = new Set(this.#table.endpointNames.networkIds);
-    runInBackground(
-      Promise.resolve(this.#options.hostLinks?.setNetworks(networks)),
-      this.#logError,
-    );
+    this.#ingress.setConfig(changes);
+    this.#ports.update(changes, nodeId, this.#ingress.ports);
+    // An endpoint's port that is still being opened may be one that the ingress now needs.
+    const syncing = this.#ports
+      .settled()
+      .then(() => this.#ingress.sync((port) => this.#ports.isPublishedByService(port)));
+    runInBackground(syncing, this.#logError);
+    const networks = new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);
+    if (hostLinks !== undefined) runInBackground(hostLinks.setNetworks(networks), this.#logError);
   }
 
   async #throttle(ms: number, signal: AbortSignal): Promise<void> {
@@ -253,7 +277,8 @@ export class TrafficRouter implements AsyncDisposable {
     this.#options.logger.info("No server has responded yet; using the saved routing table", {
       services: saved.services.length,
     });
-    const changes = { whole: true, services: saved.services, removed: [] };
+    const ingress = { routes: saved.routes ?? [], certificates: [] };
+    const changes = { whole: true, services: saved.services, removed: [], ingress };
     this.#nodeId = saved.nodeId;
     await this.#options.virtualAddresses?.update(changes, saved.nodeId);
     if (this.#hasUpdate) return;
@@ -268,7 +293,12 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   #getSnapshot(): RoutingSnapshot {
-    return { nodeId: this.#nodeId, services: this.#table.services };
+    const { routes } = this.#ingress;
+    return {
+      nodeId: this.#nodeId,
+      services: this.#table.services,
+      ...(routes.length > 0 && { routes }),
+    };
   }
 
   readonly #logError = (error: unknown): void =>
@@ -282,6 +312,10 @@ export class TrafficRouter implements AsyncDisposable {
     await this.#ports.settled();
     await this.#pathSelector.update((only) => this.#ports.kernelRoutes(only));
   }
+}
+
+function isEmpty({ whole, services, removed, ingress }: TrafficChanges): boolean {
+  return !whole && services.length + removed.length === 0 && ingress === undefined;
 }
 
 function hasBackendOn(nodeId: string, { services }: TrafficChanges): boolean {

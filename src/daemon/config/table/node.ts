@@ -184,6 +184,16 @@ export const ENGINE_SETTINGS: readonly SettingEntry[] = [
       own: true,
     },
   ),
+  intSetting(
+    "ingress_http_port",
+    "Port on which this node serves [HTTP routes](workloads.md#http-routes) while one exists, or -1 to disable it.",
+    { default: 80, own: true },
+  ),
+  intSetting(
+    "ingress_https_port",
+    "Port on which this node serves HTTPS while a route has a certificate, or -1 to disable it.",
+    { default: 443, own: true },
+  ),
   stringListSetting(
     "task_port_allowed_cidrs",
     "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [services](orchestrator.md#task-ports).",

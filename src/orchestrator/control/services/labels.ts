@@ -29,6 +29,9 @@ export function checkLabels(
     const error = "error" in parsed ? parsed.error : findScheduleError(name, spec.Labels);
     if (error !== undefined)
       throw badRequest(`invalid value "${value}" of label ${name}: ${error}`);
+    const { routes, routeSecret } = SERVICE_OPTION_LABELS;
+    if (name === routeSecret && !(routes in spec.Labels))
+      return [`Label ${name} has no effect without ${routes}`];
     if (name !== SERVICE_OPTION_LABELS.schedule) return [];
     if (!isJob(spec))
       return [`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`];

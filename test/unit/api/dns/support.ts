@@ -66,7 +66,7 @@ export class TestDns implements AsyncDisposable {
   static async start(
     services: Readonly<Record<string, readonly InstanceWithChecks[]>>,
     settings: Partial<DnsSettings> = {},
-    deps: Partial<Pick<DnsOptions, "local" | "cache" | "clientNames">> = {},
+    deps: Partial<Pick<DnsOptions, "local" | "cache" | "clientNames" | "clientZone">> = {},
   ): Promise<TestDns> {
     const test = new TestDns();
     const meta = { index: 1, lastContactMs: 0, knownLeader: true };
@@ -91,6 +91,7 @@ export class TestDns implements AsyncDisposable {
         },
       },
       cache: deps.cache,
+      ...(deps.clientZone === undefined ? {} : { clientZone: deps.clientZone }),
       ...(deps.clientNames === undefined ? {} : { clientNames: deps.clientNames }),
       platform: test.platform,
     });

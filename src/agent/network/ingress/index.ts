@@ -1,0 +1,1 @@
+export { Ingress } from "./ingress.ts";

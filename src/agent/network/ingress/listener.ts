@@ -1,0 +1,122 @@
+import { once } from "node:events";
+import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { Exchange } from "./forwarder.ts";
+import {
+  CLIENT_IDLE_MS,
+  HEADERS_TIMEOUT_MS,
+  LISTEN_RETRY_MS,
+  MAX_CLIENTS,
+  MAX_HEADER_BYTES,
+} from "./limits.ts";
+
+export const SERVER_OPTIONS = {
+  keepAliveTimeout: CLIENT_IDLE_MS,
+  headersTimeout: HEADERS_TIMEOUT_MS,
+  requestTimeout: 0,
+  maxHeaderSize: MAX_HEADER_BYTES,
+} as const;
+
+export interface IngressListenerOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Candidate listen addresses. The first one that can be bound is used. */
+  readonly hosts: readonly string[];
+  readonly port: number;
+  readonly onRequest: (exchange: Exchange) => void;
+}
+
+/** One port of the ingress proxy. While another program holds the port, it keeps trying. */
+export class IngressListener implements Disposable {
+  readonly #server: Server;
+  readonly #options: IngressListenerOptions;
+  readonly #sockets = new Set<Socket>();
+  #isWanted = false;
+  #hasWarned = false;
+  #retryTimer: Disposable | undefined;
+  /** The latest change. Changes run in order and never reject. */
+  #changing: Promise<void> = Promise.resolve();
+
+  constructor(server: Server, options: IngressListenerOptions) {
+    this.#server = server;
+    this.#options = options;
+    server.maxConnections = MAX_CLIENTS;
+    server.on("error", () => undefined); // a failed accept affects only that client
+    server.on("connection", (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.once("close", () => this.#sockets.delete(socket));
+    });
+    server.on("request", (request, response) =>
+      options.onRequest({ request, response, isUpgrade: false }),
+    );
+    server.on("upgrade", (request, _socket, head) => options.onRequest(toUpgrade(request, head)));
+  }
+
+  /** Opens or closes the port. Requests in progress continue. Resolves after the first attempt. */
+  setOpen(isWanted: boolean): Promise<void> {
+    if (isWanted === this.#isWanted) return this.#changing;
+    this.#isWanted = isWanted;
+    this.#hasWarned = false;
+    return this.#enqueue();
+  }
+
+  [Symbol.dispose](): void {
+    void this.setOpen(false);
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #enqueue(): Promise<void> {
+    this.#changing = this.#changing.then(() => this.#converge());
+    return this.#changing;
+  }
+
+  async #converge(): Promise<void> {
+    const { clock, logger, port } = this.#options;
+    this.#retryTimer?.[Symbol.dispose]();
+    if (this.#isWanted === this.#server.listening) return;
+    if (!this.#isWanted) {
+      this.#server.close();
+      return;
+    }
+    try {
+      await this.#listen();
+      logger.info("Opened an ingress port", { port });
+    } catch (error) {
+      if (!this.#hasWarned)
+        logger.warn("Cannot open an ingress port on this node; trying again", {
+          port,
+          error: getErrorMessage(error),
+        });
+      this.#hasWarned = true;
+      this.#retryTimer = clock.after(LISTEN_RETRY_MS, () => void this.#enqueue());
+    }
+  }
+
+  async #listen(): Promise<void> {
+    let firstError: unknown;
+    for (const host of this.#options.hosts) {
+      try {
+        await once(this.#server.listen({ host, port: this.#options.port }), "listening");
+        return;
+      } catch (error) {
+        firstError ??= error;
+      }
+    }
+    throw firstError;
+  }
+}
+
+/** Creates a response for an upgrade request, which is used unless a task accepts the upgrade. */
+function toUpgrade(request: IncomingMessage, head: Buffer): Exchange {
+  const { socket } = request;
+  socket.on("error", () => undefined); // handled by the close event
+  socket.unshift(head);
+  const response = new ServerResponse(request);
+  response.shouldKeepAlive = false;
+  response.assignSocket(socket);
+  socket.on("drain", () => response.emit("drain"));
+  response.on("finish", () => socket.destroySoon());
+  return { request, response, isUpgrade: true };
+}

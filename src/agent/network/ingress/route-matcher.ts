@@ -1,0 +1,52 @@
+import type { TrafficRoute } from "../../../model/index.ts";
+
+/** Lists the host patterns that match a host name, from the most specific to the least. */
+export function listHostPatterns(host: string): readonly string[] {
+  const dot = host.indexOf(".");
+  return dot > 0 ? [host, `*${host.slice(dot)}`, ""] : [host, ""];
+}
+
+/**
+ * Selects the route for a request, with the precedence of Kubernetes: the most specific host, then
+ * the longest path, then an exact path over a prefix, and default routes last.
+ */
+export class RouteMatcher {
+  /** Routes by host pattern, in order of precedence. Prefixes have no trailing slash. */
+  readonly #byHost = new Map<string, TrafficRoute[]>();
+  readonly #defaults = new Map<string, TrafficRoute>();
+
+  constructor(routes: readonly TrafficRoute[]) {
+    for (const route of routes) {
+      const { host, path, match } = route;
+      if (match === "default") {
+        if (!this.#defaults.has(host)) this.#defaults.set(host, route);
+        continue;
+      }
+      const siblings = this.#byHost.get(host) ?? [];
+      siblings.push(match === "prefix" ? { ...route, path: path.replace(/\/$/, "") } : route);
+      this.#byHost.set(host, siblings);
+    }
+    for (const siblings of this.#byHost.values()) siblings.sort(comparePrecedence);
+  }
+
+  /** `authority` is the Host header, and `target` is the path with its query. */
+  find(authority: string, target: string): TrafficRoute | undefined {
+    const patterns = listHostPatterns(authority.toLowerCase().replace(/\.?(:\d*)?$/, ""));
+    const queryStart = target.indexOf("?");
+    const path = queryStart < 0 ? target : target.slice(0, queryStart);
+    for (const pattern of patterns) {
+      const route = this.#byHost.get(pattern)?.find((one) => matchesPath(one, path));
+      if (route !== undefined) return route;
+    }
+    return patterns.map((pattern) => this.#defaults.get(pattern)).find(Boolean);
+  }
+}
+
+function comparePrecedence(a: TrafficRoute, b: TrafficRoute): number {
+  return b.path.length - a.path.length || Number(b.match === "exact") - Number(a.match === "exact");
+}
+
+function matchesPath(route: TrafficRoute, path: string): boolean {
+  if (path === route.path) return true;
+  return route.match === "prefix" && path.startsWith(route.path) && path[route.path.length] === "/";
+}

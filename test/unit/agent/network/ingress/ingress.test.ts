@@ -1,0 +1,226 @@
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer, type IncomingMessage, type RequestListener, request } from "node:http";
+import { request as requestTls } from "node:https";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import type { TLSSocket } from "node:tls";
+import { WebSocket, WebSocketServer } from "ws";
+import { Scope } from "../../../../../src/lib/util/scope.ts";
+import type { TrafficIngress, TrafficTask } from "../../../../../src/model/index.ts";
+import { freeLoopback } from "../../../../support/addresses.ts";
+import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
+import { CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";
+import { until } from "../../../../support/until.ts";
+import {
+  buildEndpoint,
+  buildTask,
+  HTTP_PORT,
+  HTTPS_PORT,
+  TestRouter,
+} from "../proxy/test-router.ts";
+
+const ROUTES: TrafficIngress["routes"] = [
+  { host: "shop.test", path: "/app", match: "prefix", backend: { id: "web", port: 80 } },
+];
+
+describe("the ingress proxy", () => {
+  let scope: Scope;
+  let host: string;
+  let node: TestRouter;
+  beforeEach(async () => {
+    scope = new Scope();
+    host = `${await freeLoopback()}.1`;
+    node = new TestRouter(scope, host);
+  });
+  afterEach(() => scope[Symbol.asyncDispose]());
+
+  async function startTask(name: string, serve?: RequestListener, port = 0) {
+    const echo: RequestListener = (incoming, response) =>
+      void text(incoming).then((body) => response.end(name + body));
+    const server = createServer(serve ?? echo).listen(port, host);
+    await once(server, "listening");
+    const stop = (): void => server.close().closeAllConnections();
+    scope.defer(stop);
+    return { server, stop, info: buildTask(name, host, (server.address() as AddressInfo).port) };
+  }
+
+  async function route(...tasks: readonly TrafficTask[]): Promise<void> {
+    await node.set([buildEndpoint("web", tasks)], { routes: ROUTES });
+    await node.waitForLog("Opened an ingress port");
+  }
+
+  async function send(path = "/app", headers = {}, body?: string): Promise<string> {
+    const method = body === undefined ? "GET" : "POST";
+    const options = { host, port: HTTP_PORT, path, method, agent: false };
+    const outgoing = request({ ...options, headers: { Host: "shop.test", ...headers } }).end(body);
+    const [response] = (await once(outgoing, "response")) as [IncomingMessage];
+    return (await text(response)).trim();
+  }
+
+  it("opens its port only while a route exists, and responds 404 or 503 without a task", async () => {
+    await node.set([]);
+    await assert.rejects(send(), { code: "ECONNREFUSED" });
+    await route();
+    assert.equal(await send(), "503 Service Unavailable");
+    assert.equal(await send("/app", { Host: "other.test" }), "404 Not Found");
+    assert.equal(await send("/app/%2e%2e/admin"), "404 Not Found");
+    await node.set([]);
+    await assert.rejects(send(), { code: "ECONNREFUSED" });
+  });
+
+  it("replaces forwarding headers and reuses its connection to a task", async () => {
+    const ports = new Set<number | undefined>();
+    const task = await startTask("a", ({ headers, socket }, response) => {
+      ports.add(socket.remotePort);
+      response.end(JSON.stringify(headers));
+    });
+    await route(task.info);
+    await send();
+    const sent = {
+      "X-Forwarded-For": "192.0.2.9",
+      Connection: "x-hop",
+      "X-Hop": "1",
+      "X-Own": "2",
+    };
+    const { "x-forwarded-for": client, ...headers } = JSON.parse(await send("/app", sent));
+    assert.match(client, /^127\.[\d.]+$/);
+    assert.deepEqual(headers, {
+      host: "shop.test",
+      connection: "keep-alive",
+      "x-own": "2",
+      "x-real-ip": client,
+      "x-forwarded-host": "shop.test",
+      "x-forwarded-port": String(HTTP_PORT),
+      "x-forwarded-proto": "http",
+    });
+    assert.equal(ports.size, 1);
+  });
+
+  it("sends a refused request with its body to another task", async () => {
+    const [dead, live] = [await startTask("dead"), await startTask("live")];
+    dead.stop();
+    await route(dead.info, live.info);
+    const large = "x".repeat(1_000_000);
+    assert.equal(await send("/app", { "Transfer-Encoding": "chunked" }, "1"), "live1");
+    assert.equal(await send("/app", {}, large), `live${large}`);
+    await route(dead.info);
+    assert.equal(await send(), "502 Bad Gateway");
+  });
+
+  it("does not repeat a POST that a task has received", async () => {
+    let received = 0;
+    const crash: RequestListener = ({ socket }) => {
+      received++;
+      socket.destroy();
+    };
+    await route((await startTask("a", crash)).info, (await startTask("b", crash)).info);
+    assert.deepEqual([await send("/app", {}, "order"), received], ["502 Bad Gateway", 1]);
+  });
+
+  it("reports a removed task as busy until it has responded", async () => {
+    let finish: (() => void) | undefined;
+    const old = await startTask("old", (_, response) => {
+      finish = () => response.end("old");
+    });
+    await route(old.info);
+    const slow = send();
+    await until("the task has the request", () => finish !== undefined);
+    await route((await startTask("new")).info);
+    assert.deepEqual([node.lastRequest?.busy, await send()], [["old"], "new"]);
+    finish?.();
+    assert.equal(await slow, "old");
+    await until("the task is drained", () => node.lastRequest?.busy.length === 0);
+  });
+
+  it("relays WebSockets and a task's refusal to upgrade", async () => {
+    const task = await startTask("a");
+    new WebSocketServer({ server: task.server, path: "/app/ws" }).on("connection", (socket) =>
+      socket.on("message", (data) => socket.send(`got ${data}`)),
+    );
+    await route(task.info);
+    const open = (path: string): WebSocket =>
+      new WebSocket(`ws://${host}:${HTTP_PORT}${path}`, { headers: { Host: "shop.test" } });
+    const client = open("/app/ws");
+    await once(client, "open");
+    client.send("ping");
+    assert.equal(String(await once(client, "message").then(([data]) => data)), "got ping");
+    await route();
+    assert.deepEqual(node.lastRequest?.busy, []);
+    client.close();
+    await once(client, "close");
+    await route(task.info);
+    await assert.rejects(once(open("/app/other"), "open"), /400/);
+    await assert.rejects(once(open("/unrouted"), "open"), /404/);
+  });
+
+  it("selects certificates by server name, and never saves their keys", async () => {
+    const directory = createTempDirectory("ingress");
+    scope.defer(() => removeDirectory(directory));
+    const inner = new Scope();
+    scope.use(inner);
+    node = new TestRouter(inner, host, { file: join(directory, "traffic") });
+    const task = await startTask("a", ({ headers }, response) =>
+      response.end(headers["x-forwarded-proto"]),
+    );
+    const certificates = [
+      { name: "bad", hosts: ["shop.test"], certificate: SERVER_CERT, key: CLIENT_KEY },
+      { name: "one", hosts: ["shop.test"], certificate: SERVER_CERT, key: SERVER_KEY },
+      { name: "two", hosts: ["*.shop.test"], certificate: CLIENT_CERT, key: CLIENT_KEY },
+    ];
+    await node.set([buildEndpoint("web", [task.info])], { routes: ROUTES, certificates });
+    await node.waitForLog(`port=${HTTPS_PORT}`);
+    await node.waitForLog("secret=bad");
+    for (const [servername, pem] of [
+      ["shop.test", SERVER_CERT],
+      ["eu.shop.test", CLIENT_CERT],
+      ["unknown.test", SERVER_CERT],
+    ] as const) {
+      const options = { host, port: HTTPS_PORT, path: "/app", headers: { Host: "shop.test" } };
+      const outgoing = requestTls({
+        ...options,
+        servername,
+        agent: false,
+        rejectUnauthorized: false,
+      });
+      const [response] = (await once(outgoing.end(), "response")) as [IncomingMessage];
+      const { fingerprint } = (response.socket as TLSSocket).getPeerCertificate();
+      assert.deepEqual(
+        [fingerprint, await text(response)],
+        [new X509Certificate(pem).fingerprint, "https"],
+      );
+    }
+    await inner[Symbol.asyncDispose]();
+    const saved = readFileSync(join(directory, "traffic"), "utf8");
+    assert.match(saved, /shop\.test/);
+    assert.doesNotMatch(saved, /PRIVATE KEY/);
+  });
+
+  it("logs a taken port and opens it once it is free", async () => {
+    const other = await startTask("other", undefined, HTTP_PORT);
+    await node.set([], { routes: ROUTES });
+    await node.waitForLog("Cannot open an ingress port");
+    other.stop();
+    await node.waitForLog("Opened an ingress port");
+    assert.equal(await send(), "503 Service Unavailable");
+  });
+
+  it("takes its port from endpoints, of which the oldest gets it back", async () => {
+    const published = [HTTP_PORT];
+    const endpoints = [
+      buildEndpoint("young", [(await startTask("young")).info], { published, createIndex: 2 }),
+      buildEndpoint("web", [(await startTask("old")).info], { published }),
+    ];
+    await node.set(endpoints);
+    assert.equal(await send("/"), "old");
+    await node.set(endpoints, { routes: ROUTES });
+    await node.waitForLog("Opened an ingress port");
+    assert.equal(await send("/"), "404 Not Found");
+    await node.set(endpoints);
+    await until("the endpoint has the port", async () => (await send("/").catch(String)) === "old");
+  });
+});

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { Resolver } from "node:dns/promises";
+import { describe, it } from "node:test";
+import { EndpointNames } from "../../../../../src/agent/network/proxy/endpoint-names.ts";
+import { freeLoopback } from "../../../../support/addresses.ts";
+import { until } from "../../../../support/until.ts";
+import { TestDns } from "../../../api/dns/support.ts";
+import { PublishedService } from "./published-service.ts";
+import { buildEndpoint, buildTask } from "./test-router.ts";
+
+describe("endpoints on a node", () => {
+  it("resolve under cluster.local as in Kubernetes", async () => {
+    const names = new EndpointNames({ work: true });
+    assert.equal(names.find("web.shop.svc.cluster.local"), undefined, "the domain is unused");
+    const tasks = [buildTask("db-0", "10.244.0.2", 5432), buildTask("db-1", "10.244.0.3", 5432)];
+    for (const endpoint of [
+      buildEndpoint("web.shop", [], { address: "10.96.0.5" }),
+      buildEndpoint("db.shop", tasks),
+      buildEndpoint("mail.shop", [], { externalName: "mail.example.com." }),
+      buildEndpoint("www.shop", [], { externalName: "web.shop.svc.cluster.local" }),
+    ])
+      names.update(undefined, endpoint);
+    const clientZone = {
+      find: (name: string) => names.find(name),
+      resolveExternal: async () => ["192.0.2.7"],
+    };
+    await using dns = await TestDns.start({}, { udpAnswerLimit: 100 }, { clientZone });
+    const resolver = new Resolver();
+    resolver.setServers([`127.0.0.1:${dns.port}`]);
+    const full = (name: string): string => `${name}.svc.cluster.local`;
+    for (const [name, addresses] of Object.entries({
+      "WEB.shop": ["10.96.0.5"],
+      "db.shop": ["10.244.0.2", "10.244.0.3"],
+      "db-1.db.shop": ["10.244.0.3"],
+      "10-244-0-2.db.shop": ["10.244.0.2"],
+      "mail.shop": ["192.0.2.7"],
+      "www.shop": ["10.96.0.5"],
+    }))
+      assert.deepEqual((await resolver.resolve4(full(name))).sort(), addresses, name);
+    const listTargets = async (name: string): Promise<readonly string[]> =>
+      (await resolver.resolveSrv(full(name))).map((one) => `${one.name}:${one.port}`).sort();
+    assert.deepEqual(await listTargets("_http._tcp.web.shop"), [`${full("web.shop")}:80`]);
+    assert.deepEqual(
+      await listTargets("_http._tcp.db.shop"),
+      tasks.map(({ name }) => `${full(`${name}.db.shop`)}:5432`),
+    );
+    assert.deepEqual(await resolver.resolveCname(full("mail.shop")), ["mail.example.com"]);
+    await assert.rejects(resolver.resolve6(full("web.shop")), { code: "ENODATA" });
+    for (const name of [full("db-2.db.shop"), full("example.com.shop"), "web.cluster.local"])
+      await assert.rejects(resolver.resolve4(name), { code: "ENOTFOUND" });
+    await assert.rejects(resolver.resolve4("example.com"), { code: "EREFUSED" });
+  });
+
+  it("keep a client on one task if sticky, and use only local tasks if asked to", async () => {
+    await using service = await PublishedService.create();
+    const tasks = await Promise.all(
+      ["a", "b"].map((id) => service.task(id, (socket) => socket.end(id))),
+    );
+    const collect = async (details: { isSticky?: true; isLocalOnly?: true }): Promise<number> => {
+      service.setTasks(tasks, buildEndpoint("s1", [], { published: [8080], ...details }));
+      await service.setTasksAndWait(tasks);
+      await service.open();
+      const seen = new Set<string>();
+      for (let count = 0; count < 4; count++) seen.add(await service.roundTrip(""));
+      return seen.size;
+    };
+    for (const task of tasks.slice(1)) task.info = { ...task.info, nodeId: "n2" };
+    assert.equal(await collect({}), 2);
+    assert.equal(await collect({ isSticky: true }), 1);
+    assert.equal(await collect({ isLocalOnly: true }), 1);
+  });
+});
+
+it("a published port with a host address listens only there", async () => {
+  const prefix = await freeLoopback();
+  const port = { PublishedPort: 8080, TargetPort: 80, HostIp: `${prefix}.2` };
+  await using service = await PublishedService.create({ host: `${prefix}.1`, published: port });
+  await service.setTasksAndWait([
+    await service.task("a", (socket) => socket.resume().end("HTTP/1.0 200 OK\r\n\r\na")),
+  ]);
+  await until("the port responds", () =>
+    fetch(`http://${prefix}.2:8080`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
+  await assert.rejects(service.roundTrip(""), { code: "ECONNREFUSED" });
+});

@@ -1,0 +1,161 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import {
+  getRouteLabelError,
+  listLabelRoutes,
+  type ServiceEndpointSpec,
+  type TaskRow,
+  type TaskSpec,
+  type TrafficChanges,
+} from "../../../src/model/index.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/traffic-directory.ts";
+import { TrafficTable } from "../../../src/orchestrator/traffic-table.ts";
+import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
+
+const EXTENDED = { partial: true, extended: true };
+
+/** Runs `blue` and `green` in the namespace `shop`, and `other` with the same labels elsewhere. */
+async function createSwarm(): Promise<FakeSwarm> {
+  const swarm = new FakeSwarm();
+  swarm.addCluster();
+  swarm.addNode("n1");
+  const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080 }] as const;
+  swarm.addService("blue", { EndpointSpec: { Ports: ports } });
+  for (const name of ["green", "other"]) swarm.addService(name);
+  await swarm.run(2_000);
+  for (const [name, Namespace, Port] of [
+    ["blue", "shop", 81],
+    ["green", "shop", 82],
+    ["other", "lab", 83],
+  ] as const) {
+    const ContainerSpec = {
+      Image: "web",
+      Ports: [{ Name: "http", Protocol: "tcp", Port }],
+    } as const;
+    const spec: TaskSpec = { ForceUpdate: 0, Namespace, Labels: { app: "web" }, ContainerSpec };
+    changeTask(swarm, name, () => ({ spec }));
+  }
+  return swarm;
+}
+
+function changeTask(
+  swarm: FakeSwarm,
+  name: string,
+  change: (task: TaskRow) => Partial<TaskRow>,
+): void {
+  for (const task of swarm.tasks(name))
+    swarm.write([
+      { table: "tasks", seen: undefined, put: { ...omitStoreMetadata(task), ...change(task) } },
+    ]);
+}
+
+function putEndpoint(swarm: FakeSwarm, change: Partial<ServiceEndpointSpec> = {}): void {
+  const spec: ServiceEndpointSpec = {
+    Name: "web.shop",
+    Labels: {},
+    Namespace: "shop",
+    Selector: { app: "web" },
+    Ports: [{ Name: "www", Protocol: "tcp", Port: 80, TargetPort: "http" }],
+    ...change,
+  };
+  swarm.write([{ table: "endpoints", seen: undefined, put: { id: "e1", spec } }]);
+}
+
+describe("endpoints and routes in the routing table", () => {
+  it("select ready tasks across services, with each task's own named port", async () => {
+    await using swarm = await createSwarm();
+    const table = new TrafficTable();
+    const listTasks = (id: string) => {
+      table.applyView(swarm.view);
+      return table.since(0, EXTENDED).services.find((one) => one.id === id)?.tasks ?? [];
+    };
+    const listPorts = () =>
+      listTasks("e1")
+        .map(({ ports }) => ports[0]?.PublishedPort)
+        .sort();
+    const setReady = (ready: boolean): void =>
+      changeTask(swarm, "blue", ({ status }) => ({ status: { ...status, ready } }));
+    putEndpoint(swarm);
+    assert.deepEqual(listPorts(), [81, 82]);
+    setReady(false);
+    assert.deepEqual([listPorts(), listTasks("blue").length], [[82], 0]);
+    setReady(true);
+    assert.deepEqual([listPorts(), listTasks("blue").length], [[81, 82], 1]);
+    setReady(false);
+    putEndpoint(swarm, { IncludeNotReady: true });
+    assert.deepEqual(listPorts(), [81, 82]);
+    assert.equal(table.retire(swarm.tasks("green")[0]?.id ?? ""), table.version);
+    assert.deepEqual(listPorts(), [81]);
+    putEndpoint(swarm, { Selector: { app: "db" } });
+    assert.deepEqual(listPorts(), []);
+  });
+
+  it("are hidden from older agents", async () => {
+    await using swarm = await createSwarm();
+    putEndpoint(swarm);
+    const table = new TrafficTable();
+    table.applyView(swarm.view);
+    const { services, ingress } = table.since(0, { partial: true, extended: false });
+    assert.deepEqual([services.map(({ id }) => id), ingress], [["blue"], undefined]);
+  });
+
+  it("resolve rows and labels, and send private keys only to members", async () => {
+    await using swarm = await createSwarm();
+    putEndpoint(swarm);
+    const publisher = new RoutingTablePublisher(swarm.context);
+    const poll = (nodeId: string, seen: string): Promise<TrafficChanges> =>
+      publisher.changes({ nodeId, seen, busy: [], waitMs: 0, ...EXTENDED });
+    const { seen } = await poll("n1", "");
+    const Backend = { Kind: "endpoint", Name: "web.shop", Port: "www" } as const;
+    const Rules = [{ Host: "Shop.test", Path: "/", Match: "prefix", Backend }] as const;
+    const Data = Buffer.from(`password\n${SERVER_KEY}\n${SERVER_CERT}`).toString("base64");
+    swarm.write([
+      { table: "routes", seen: 0, put: { id: "r1", spec: { Name: "r", Labels: {}, Rules } } },
+      { table: "secrets", seen: 0, put: { id: "s1", spec: { Name: "pem", Labels: {}, Data } } },
+    ]);
+    swarm.addService("api", {
+      Labels: { "kvorum.route": "a.test/v1:90", "kvorum.route.tls": "pem" },
+    });
+    const changes = await poll("n1", seen);
+    assert.deepEqual(
+      changes.services.map(({ id }) => id),
+      ["api"],
+    );
+    assert.deepEqual(changes.ingress, {
+      routes: [
+        { host: "shop.test", path: "/", match: "prefix", backend: { id: "e1", port: 80 } },
+        { host: "a.test", path: "/v1", match: "prefix", backend: { id: "api", port: 90 } },
+      ],
+      certificates: [
+        { name: "pem", hosts: ["a.test"], certificate: SERVER_CERT.trim(), key: SERVER_KEY.trim() },
+      ],
+    });
+    assert.deepEqual((await poll("removed", "")).ingress?.certificates, []);
+    assert.equal((await poll("n1", changes.seen)).ingress, undefined);
+  });
+});
+
+it("the route label lists routes, and an invalid one is named", () => {
+  assert.deepEqual(listLabelRoutes({ "kvorum.route": "Shop.test:80, *.a.test/x:81,/y:82" }), [
+    { host: "shop.test", path: "/", port: 80 },
+    { host: "*.a.test", path: "/x", port: 81 },
+    { host: "", path: "/y", port: 82 },
+  ]);
+  for (const text of ["shop.test", "http://shop.test:80", "shop.test:70000"])
+    assert(getRouteLabelError({ "kvorum.route": `:80,${text}` })?.includes(`"${text}"`), text);
+  assert.match(getRouteLabelError({ "kvorum.route": " " }) ?? "", /expected/);
+});
+
+it("tasks without a network get a node port for each route", async () => {
+  await using swarm = new FakeSwarm();
+  swarm.addCluster();
+  swarm.addNode("n1");
+  swarm.addService("api", { Labels: { "kvorum.route": "a.test:90,b.test:90" } });
+  await swarm.run(2_000);
+  assert.deepEqual(
+    swarm.tasks("api").map(({ ports }) => ports),
+    [[{ Protocol: "tcp", TargetPort: 90, PublishMode: "ingress" }]],
+  );
+});

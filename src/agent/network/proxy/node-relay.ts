@@ -115,7 +115,7 @@ class TcpRelay implements Relay {
   }
 
   reset(): void {
-    this.#client.resetAndDestroy();
+    resetSocket(this.#client);
     this.#task?.destroy();
   }
 
@@ -145,6 +145,15 @@ class TcpRelay implements Relay {
   }
 }
 
+/**
+ * Aborts a connection. A reset fails while a shutdown is pending, and Node.js then leaks the handle
+ * and never exits, so such a socket is only closed.
+ */
+function resetSocket(socket: Socket): void {
+  if (socket.writableEnded && !socket.writableFinished) socket.destroy();
+  else socket.resetAndDestroy();
+}
+
 function pipeSocket(from: Socket, to: Socket, onBytes: (count: number) => void): void {
   from.on("data", (bytes: Buffer) => {
     onBytes(bytes.length);
@@ -152,7 +161,7 @@ function pipeSocket(from: Socket, to: Socket, onBytes: (count: number) => void):
   });
   to.on("drain", () => from.resume());
   from.on("end", () => to.end());
-  from.on("error", () => to.resetAndDestroy());
+  from.on("error", () => resetSocket(to));
   from.on("close", () => {
     if (!from.readableEnded) to.destroy();
   });

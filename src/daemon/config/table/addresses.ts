@@ -47,6 +47,7 @@ export const ADDRESS_SETTINGS: readonly SettingEntry[] = [
   stringSetting(
     "addresses.kubernetes",
     "Listen address for the Kubernetes API. Defaults to `bind_addr`.",
+    { own: true },
   ),
   stringMapSetting(
     "tagged_addresses",
@@ -58,7 +59,7 @@ export const ADDRESS_SETTINGS: readonly SettingEntry[] = [
   intSetting(
     "ports.kubernetes",
     "Port for the Kubernetes API, which servers open once `kvorum kubeconfig` has turned it on.",
-    { default: 6443, flag: "kubernetes-port" },
+    { default: 6443, flag: "kubernetes-port", own: true },
   ),
   intSetting("ports.serf_lan", "Port for LAN gossip within the datacenter.", {
     default: 8301,

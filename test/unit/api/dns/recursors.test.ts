@@ -59,6 +59,16 @@ describe("Recursors", () => {
     assert.equal(failed, 2);
   });
 
+  it("spreads queries over the recursors with the random strategy", async () => {
+    await using first = await TestRecursor.start(GOOD);
+    await using second = await TestRecursor.start(GOOD);
+    const recursors = [first.address, second.address];
+    await using dns = await TestDns.start({}, { recursors, recursorStrategy: "random" });
+    for (let sent = 0; sent < 40; sent++)
+      await queryDns({ server: "127.0.0.1", port: dns.port, text: `A n${sent}.example.test` });
+    assert.ok(first.queries.length > 0 && second.queries.length > 0);
+  });
+
   it("accepts NXDOMAIN without trying the next recursor", async () => {
     const { heard, recursors } = await queryWithRecursors(
       [(question) => reply(question, [], { code: 3 }), GOOD],

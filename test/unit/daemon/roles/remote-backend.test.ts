@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import { RemoteBackend } from "../../../../src/daemon/roles/remote-backend.ts";
+import {
+  RemoteBackend,
+  type RemoteBackendOptions,
+} from "../../../../src/daemon/roles/remote-backend.ts";
 import { ServerList } from "../../../../src/daemon/roles/server-list.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
@@ -35,6 +38,7 @@ describe("RemoteBackend", () => {
   let scope: Scope;
   let servers: Rpc[];
   let list: ServerList;
+  let options: RemoteBackendOptions;
   let remote: RemoteBackend;
 
   beforeEach(async () => {
@@ -56,7 +60,7 @@ describe("RemoteBackend", () => {
       }),
     );
     const nobody = (): KvorumError => new KvorumError("internal", "No known Consul servers");
-    remote = new RemoteBackend({
+    options = {
       rpc,
       servers: list,
       platform,
@@ -64,7 +68,8 @@ describe("RemoteBackend", () => {
       holdMs: 1_000,
       defaultWaitMs: 5_000,
       noServersError: nobody,
-    });
+    };
+    remote = new RemoteBackend(options);
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
@@ -75,6 +80,13 @@ describe("RemoteBackend", () => {
 
   it("rejects with the configured error when no server is known", async () => {
     await assert.rejects(destroy(), { message: "No known Consul servers" });
+  });
+
+  it("applies the configured timeout to a call", { timeout: 20_000 }, async () => {
+    servers[1]?.serve(createFakeBackend({ "Session.Destroy": () => new Promise(() => {}) }));
+    addServers();
+    remote = new RemoteBackend({ ...options, timeoutMs: 50 });
+    await assert.rejects(destroy(), { code: "timeout" });
   });
 
   it("fails over to the next server, even for writes, and keeps using it", async () => {

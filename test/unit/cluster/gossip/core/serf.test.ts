@@ -170,6 +170,14 @@ describe("SerfCore: members", () => {
     );
   });
 
+  it("reaps a failed member after the timeout that it advertises", () => {
+    const harness = new Harness({ getReconnectTimeoutMs: () => 10_000 });
+    harness.member("join", member("a"));
+    harness.member("leave", member("a", "dead"));
+    const effects = harness.core.step({ kind: "tick" }, 30_000);
+    assert.ok(effects.some((effect) => effect.kind === "member" && effect.change === "reap"));
+  });
+
   it("reconnects every 3 s after a recent failure and every 30 s after five minutes", () => {
     const harness = new Harness({ reconnectTimeoutMs: 3_600_000 });
     harness.member("join", member("a"));

@@ -96,5 +96,6 @@ export const mountValue: Reader<ComposeMount> = (value, context) => {
   const target = context.dialect === "stack" ? mount.target : posix.resolve("/", mount.target);
   if (type !== "bind") return { ...mount, type, target };
   if (source === "") throw createComposeError(value.at, "a bind mount requires a source");
-  return { ...mount, target, source: context.resolvePath(source) };
+  const isFinal = context.dialect === "compose" && source.startsWith("/");
+  return { ...mount, target, source: isFinal ? source : context.resolvePath(source) };
 };

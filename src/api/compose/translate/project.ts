@@ -4,7 +4,7 @@ import { sortByDependencies } from "../project/dependencies.ts";
 import type { Project } from "../project/load.ts";
 import { getEntry, locate } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { isExternal, type ServiceContext } from "./context.ts";
+import { getResourceName, isExternal, type ServiceContext } from "./context.ts";
 import { buildDataSpec, type DataSection } from "./data.ts";
 import {
   buildNetworkSpec,
@@ -135,6 +135,8 @@ function translateNetworks(
     const at = locate(definition ?? project.document);
     const name = getNetworkName(project, key);
     if (PREDEFINED_NETWORKS.includes(name)) continue;
+    if (name !== getResourceName(project, key, definition ?? {}))
+      diagnostics.warn(at, `the network is named ${name}, because the names of cluster networks are DNS labels`);
     if (isExternal(definition ?? {})) externalNetworks.push({ name, at });
     else networks.set(name, { spec: buildNetworkSpec(project, key, diagnostics), at });
   }

@@ -13,7 +13,9 @@ import { cannotRun } from "./missing.ts";
  * that release.
  */
 export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
-export type OldBuild = (typeof OLD_BUILDS)[number];
+/** The releases that have an orchestrator. The later one writes log version 2. */
+export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45"] as const;
+export type OldBuild = (typeof OLD_BUILDS | typeof ORCHESTRATOR_BUILDS)[number];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");

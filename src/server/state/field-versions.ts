@@ -59,6 +59,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/status.code": [2, "keep"],
   "nodes/description.MissingCapabilities": [2, "keep"],
   "nodes/description.EngineOutage": [2, "keep"],
+  "nodes/description.MissingCapabilities.task-options": [3, "keep"],
   "nodes/description.FeatureLevel": [3, "keep"],
 
   // Services

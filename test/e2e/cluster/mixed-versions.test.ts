@@ -181,7 +181,7 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   const { cluster, old } = scenario;
   for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
   await until("every server raises its format", () =>
-    cluster.servers.every((server) => readFormat(server) === 3),
+    cluster.servers.every((server) => readFormat(server) === 4),
   );
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
@@ -195,7 +195,7 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
 
   scenario.start(stopped, old);
   await until("the old build exits", () => !stopped.running);
-  assert.match(stopped.logTail(5), /format 3 is newer than/);
+  assert.match(stopped.logTail(5), /format 4 is newer than/);
   scenario.start(stopped, PROGRAM);
   await waitUntilHealthy(cluster);
 }

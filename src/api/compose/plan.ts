@@ -1,4 +1,5 @@
 // Turns a translated project and the state of a cluster into one `ApplyRequest`. Performs no I/O.
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type {
   ApplyRequest,
   ControlFailure,
@@ -74,7 +75,8 @@ export function planUp(workload: Workload, options: UpOptions): Plan {
     const row = rows.get(translated.spec.Name);
     if (row !== undefined && recreate === "never") return [];
     const own = listVolumes(workload, translated.spec);
-    for (const volume of own) volumes.set(volume.Name, volume);
+    for (const volume of own)
+      volumes.set(volume.Name, keepExistingVolume(volume, translated, current, diagnostics));
     const { DependsOn = [], ...spec } = withImage(
       translated.spec,
       options.images?.get(translated.key),
@@ -179,6 +181,22 @@ function listVolumes({ project }: Workload, spec: ServiceSpec): VolumeSpec[] {
     Labels: withProjectLabel(project, VolumeOptions?.Labels),
     ...omitEmpty({ Driver: VolumeOptions?.DriverConfig }),
   }));
+}
+
+/** Returns the existing volume's spec if its driver differs, because the driver is immutable. */
+function keepExistingVolume(
+  volume: VolumeSpec,
+  { service }: TranslatedService,
+  current: NamespaceContents,
+  diagnostics: Diagnostics,
+): VolumeSpec {
+  const existing = current.volumes.find(({ spec }) => spec.Name === volume.Name)?.spec;
+  if (existing === undefined || deepEqual(existing.Driver, volume.Driver)) return volume;
+  diagnostics.warn(
+    locate(service, "volumes"),
+    `the volume ${volume.Name} keeps its earlier driver and options; delete it with down -v to change them`,
+  );
+  return existing;
 }
 
 /** Pins a service to the local node if its image or mounted files exist only there. */

@@ -136,7 +136,10 @@ function translateNetworks(
     const name = getNetworkName(project, key);
     if (PREDEFINED_NETWORKS.includes(name)) continue;
     if (name !== getResourceName(project, key, definition ?? {}))
-      diagnostics.warn(at, `the network is named ${name}, because the names of cluster networks are DNS labels`);
+      diagnostics.warn(
+        at,
+        `the network is named ${name}, because the names of cluster networks are DNS labels`,
+      );
     if (isExternal(definition ?? {})) externalNetworks.push({ name, at });
     else networks.set(name, { spec: buildNetworkSpec(project, key, diagnostics), at });
   }

@@ -76,6 +76,15 @@ describe("planUp", () => {
     );
   });
 
+  it("keeps the driver of an existing volume, with a warning", async () => {
+    const spec = { Name: "shop_v", LocalName: "shop_v", Labels: {} };
+    const row = { id: "v1", spec, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };
+    const file = `${app("volumes: ['v:/a']")}volumes: { v: { driver: local } }`;
+    const plan = planUp(await readCompose(file), { current: { ...EMPTY, volumes: [row] } });
+    assert.deepEqual(plan.request.volumes, [spec]);
+    assert.match(getWarnings(plan), /shop_v keeps its earlier driver/);
+  });
+
   it("pins a service with an unpushed image or a project directory to the local node", async () => {
     const file = `${app("build: .")}  b: { image: b, volumes: ['./b:/b'] }\n  c: { image: c, volumes: ['/c:/c'] }`;
     const images = new Map([["app", { reference: "idle:1", localId: "sha256:1" }]]);

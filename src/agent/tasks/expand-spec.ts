@@ -88,7 +88,7 @@ export function expandTaskSpec(
   };
 }
 
-/** Replaces `$(NAME)` with the variable's value and `$$` with `$`. Unknown names stay as written. */
+/** Replaces `$(NAME)` with the variable's value and `$$` with `$`. Leaves unknown names. */
 function expandVariables(text: string, variables: ReadonlyMap<string, string>): string {
   let length = text.length;
   return text.replace(/\$\$|\$\(([^()]*)\)/g, (match, name: string | undefined) => {

@@ -22,7 +22,8 @@ const DIRECTORY_MODE = 0o755;
  * visible entry is a symbolic link through `CURRENT_VERSION_LINK`, which is renamed into place.
  */
 export async function replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
-  const version = `..${createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, 16)}`;
+  const digest = createHash("sha256").update(JSON.stringify(content)).digest("hex");
+  const version = `..${digest.slice(0, 16)}`;
   const link = join(path, CURRENT_VERSION_LINK);
   await createDirectories(path, ".", content.gid);
   if ((await readlink(link).catch(() => "")) !== version) {

@@ -130,7 +130,7 @@ export class ContainerMounts {
     return { Type: "tmpfs", Target: mount.Target ?? "", ReadOnly: true };
   }
 
-  /** Bind mount sources must exist at creation. Their content is written when the container starts. */
+  /** Creates empty sources for the bind mounts. Their content is written at the start. */
   async #preparePayloads({ task }: TaskAssignment, spec: ContainerSpec): Promise<readonly Mount[]> {
     const { files } = this.#options;
     const payloads = listPayloads(spec);

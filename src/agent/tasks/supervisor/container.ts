@@ -241,7 +241,7 @@ export class ContainerSupervisor {
     return this.#host.getWork({ name: this.#status.name, number, spec: this.spec });
   }
 
-  /** Changes the status, and removes the fields that are `undefined`. Returns whether it changed. */
+  /** Sets status fields, or removes those that are `undefined`. Returns whether any changed. */
   #update(fields: StatusFields): boolean {
     const before: Readonly<Record<string, unknown>> = { ...this.#status };
     if (Object.entries(fields).every(([name, value]) => before[name] === value)) return false;

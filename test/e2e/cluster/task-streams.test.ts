@@ -18,7 +18,7 @@ const ROOT = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
 const SERVER = `require("node:net").createServer({ allowHalfOpen: true }, (socket) => {
   let input = "";
   socket.on("data", (data) => (input += data)).on("end", () => socket.end(input.toUpperCase()));
-}).listen(process.env.PORT, "127.0.0.1", () => console.log("listening"))`;
+}).listen(process.env.PORT, "127.0.0.1", () => console.log(process.pid))`;
 const LOG_OPTIONS = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
 const LOGS = { kind: "logs", options: LOG_OPTIONS, timestamps: false } as const;
 const EXEC = { kind: "exec", command: ["true"], stdin: false, tty: false } as const;
@@ -28,6 +28,7 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
   /** The follower that clients use. The task runs on the other follower. */
   let entry: ServerProcess;
   let taskId = "";
+  let taskPid = 0;
 
   async function manage<T>(method: "GET" | "PUT" | "POST", path: string, body?: object) {
     const options = body === undefined ? {} : { body: JSON.stringify(body) };
@@ -94,9 +95,16 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
       );
       return tasks.find(({ Status }) => Status.State === "running")?.ID;
     });
-    await until("the task listens", async () => (await run({ action: LOGS })) === "listening\n");
+    await until("the task listens", async () => {
+      taskPid = Number(await run({ action: LOGS }));
+      return taskPid > 0;
+    });
   });
-  after(() => cluster[Symbol.asyncDispose]());
+  after(async () => {
+    await cluster[Symbol.asyncDispose]();
+    // A process task outlives its agent.
+    if (taskPid > 0) process.kill(taskPid);
+  });
 
   it("runs a command with the task's environment and returns its output and exit code", async () => {
     const script = 'echo "$COLOR $SIZE $PWD"; echo trouble >&2; exit 7';
@@ -137,6 +145,15 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
     child.kill("SIGINT");
     assert.deepEqual(await once(child, "exit"), [130, null]);
     await until("the command has stopped", async () => !existsSync(path));
+  });
+
+  it("selects a container for service logs", async () => {
+    const read = async (container: string): Promise<string> => {
+      const path = `/v1/engine/services/web/logs?stdout=1&container=${container}`;
+      return (await entry.api.request("GET", path)).body.toString();
+    };
+    assert.match(await read("main"), new RegExp(`${taskPid}\n`));
+    assert.match(await read("db"), /no container db/);
   });
 
   it("connects to a port and passes on a half-close", async () => {

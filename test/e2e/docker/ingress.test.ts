@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { get } from "node:http";
+import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
+import { after, it } from "node:test";
+import { cannotRun } from "../../support/missing.ts";
+import { Network } from "../../support/network.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
+import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
+import { Host } from "./host.ts";
+
+const SERVER = [
+  "sh",
+  "-c",
+  "echo $TEXT > /tmp/index.html; httpd -h /tmp; trap 'exit 0' TERM; sleep 1000 & wait",
+];
+
+/** Returns the body of the response, or the error. */
+function request({ address }: Host, hostname: string): Promise<string> {
+  return new Promise<string>((resolve) => {
+    const options = {
+      host: address,
+      headers: { Host: hostname },
+      agent: false,
+      signal: AbortSignal.timeout(30_000),
+    };
+    get(options, (response) => resolve(text(response))).on("error", (error) =>
+      resolve(error.message),
+    );
+  }).then((body) => body.trim());
+}
+
+it("routes from labels work on a node without tasks", { timeout: 400_000 }, async (t) => {
+  const missing = missingForEngine();
+  if (missing !== undefined) return cannotRun(t, `${missing} (HTTP routes)`);
+  const directory = createTempDirectory("i");
+  after(() => removeDirectory(directory));
+  using network = new Network(2);
+  const [first, second] = network.hosts;
+  assert(first !== undefined && second !== undefined);
+  // Without firewall rules, host ports work only through the engine's own proxy.
+  const proxy = `--userland-proxy-path=${join(dirname(engineProgram()), "docker-proxy")}`;
+  const engineCommand = [engineProgram(), "--iptables=false", "--ip6tables=false", proxy];
+  await using manager = new Host({
+    ...first,
+    engineCommand,
+    name: "h1",
+    folder: join(directory, "1"),
+  });
+  await using worker = new Host({
+    ...second,
+    engineCommand,
+    name: "h2",
+    folder: join(directory, "2"),
+  });
+  const image = join(directory, "busybox.tar");
+  await Promise.all([buildBusyboxArchive(image), manager.start(), worker.start()]);
+  await manager.engine("import", "-c", 'CMD ["sh"]', image, "busybox:1");
+  await manager.docker("swarm", "init", "--listen-addr", manager.address);
+  const token = await manager.docker("swarm", "join-token", "-q", "worker");
+  await worker.docker(
+    "swarm",
+    "join",
+    "--listen-addr",
+    worker.address,
+    "--token",
+    token,
+    `${manager.address}:2377`,
+  );
+  await manager.docker("network", "create", "-d", "overlay", "back");
+
+  for (const [name, options] of Object.entries({ inner: ["--network", "back"], plain: [] })) {
+    await manager.docker(
+      ...["service", "create", "-d", "--no-resolve-image", "--name", name, ...options],
+      ...["--constraint", "node.hostname==h1", "--label", `kvorum.route=${name}.test:80`],
+      ...["--env", `TEXT=${name}`, "busybox:1", ...SERVER],
+    );
+  }
+  for (const name of ["inner", "plain"])
+    for (const host of [manager, worker])
+      await until(
+        `${host.address} serves ${name}`,
+        async () => (await request(host, `${name}.test`)) === name,
+      );
+  assert.equal(await request(worker, "other.test"), "404 Not Found");
+
+  await manager.docker("service", "rm", "inner", "plain");
+  await until("the port is closed", async () =>
+    /ECONNREFUSED/.test(await request(worker, "inner.test")),
+  );
+  await until(
+    "the node has left the network",
+    async () => !(await worker.command("ip", "route")).includes("kvh"),
+  );
+});

@@ -284,7 +284,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
       "failed",
       "task: non-zero exit (3)",
     ]);
-    assert.deepEqual(await runToEnd({ Args: ["true"] }).then(([state]) => state), "failed");
+    assert.deepEqual(await runToEnd({ Args: ["nosuch"] }).then(([state]) => state), "failed");
     assert.deepEqual(await runToEnd({ Args: ["sh", "-c", "exit 0"] }), ["complete", ""]);
     const [state, error = ""] = await runToEnd({ Image: "nosuch:1" });
     assert.equal(state, "rejected");

@@ -35,6 +35,7 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
   [/workload\/streams/, { taskId: "web", action: { kind: "attach", stdin: false } }],
   [/workload\/stream\//, { key: "web" }],
   [/txn/, [{ KV: { Verb: "set", Key: "web", Value: "" } }]],
+  [/\/v1\/config$/, { Kind: "service-defaults", Name: "web" }],
   [/catalog/, { Node: NODE, Address: "127.0.0.1" }],
   [/query/, { Name: "web", Service: { Service: "web" } }],
   [/keyring/, { Key: Buffer.alloc(32).toString("base64") }],
@@ -62,6 +63,7 @@ export function buildSampleRequest(
   };
   const name = (placeholder: string): string => {
     if (path.startsWith("/v1/agent/token/")) return "default";
+    if (path.startsWith("/v1/config/")) return "service-defaults/web";
     return path.startsWith("/v1/acl/") && placeholder === "id"
       ? randomUUID()
       : (names[placeholder] ?? "web");

@@ -15,6 +15,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Kubernetes.Allowed",
   "Stream.Close",
   "Status.Leader",
+  "Status.LogVersion",
   "Status.Peers",
   "Status.Server",
   "Status.Pledge",
@@ -48,6 +49,10 @@ export function buildRpcSample(
       access: "read",
       deletion: {},
       target: { kind: "ConfigMap", namespace: "web", name: "web" },
+    }),
+    ...(method.startsWith("ConfigEntry") && {
+      kind: "service-defaults",
+      entry: { kind: "service-defaults", name: "web", fields: "{}" },
     }),
     ...(method === "Workload.List" && { namespace: "web" }),
     state: "any",

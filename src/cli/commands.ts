@@ -130,6 +130,23 @@ const autopilot: CommandGroup = {
       "Changes settings",
       async () => (await import("./consul/autopilot.ts")).autopilotSetConfigCommand,
     ),
+    state: leafCommand(
+      "Shows the health of the servers",
+      async () => (await import("./consul/operator-state.ts")).autopilotStateCommand,
+    ),
+  },
+};
+
+const usage: CommandGroup = {
+  kind: "group",
+  synopsis: "Shows the size of the catalog",
+  usage: "operator usage <subcommand> [options]",
+  help: "Shows the size of the catalog.",
+  commands: {
+    instances: leafCommand(
+      "Counts the service instances",
+      async () => (await import("./consul/operator-state.ts")).usageInstancesCommand,
+    ),
   },
 };
 
@@ -138,7 +155,7 @@ const operator: CommandGroup = {
   synopsis: "Tools for cluster operators",
   usage: "operator <subcommand> [options]",
   help: "Tools for cluster operators. Incorrect use can cause an outage or data loss.",
-  commands: { autopilot, raft },
+  commands: { autopilot, raft, usage },
 };
 
 const services: CommandGroup = {

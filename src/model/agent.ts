@@ -1,5 +1,5 @@
 import type { JsonObject } from "../lib/util/json.ts";
-import type { Check, ServiceInstance } from "./catalog.ts";
+import type { Check, ServiceInstance, ServicePort } from "./catalog.ts";
 
 /**
  * A health check definition, as in Consul's check registration API. Empty strings and 0 mean unset.
@@ -62,6 +62,7 @@ export interface ServiceDefinition {
   readonly taggedAddresses: ServiceInstance["taggedAddresses"];
   readonly meta: ServiceInstance["meta"];
   readonly port: number;
+  readonly ports?: readonly ServicePort[];
   /**
    * Path of a Unix socket to use instead of an address and port, or empty. Consul added this field
    * after 1.8.7.

@@ -38,6 +38,8 @@ export interface ServiceInstance {
     | undefined;
   readonly meta: Readonly<Record<string, string>> | undefined;
   readonly port: number;
+  /** Named ports, if the service has any. `port` is then the default one. */
+  readonly ports?: readonly ServicePort[];
   readonly socketPath?: string;
   readonly weights: { readonly passing: number; readonly warning: number };
   readonly enableTagOverride: boolean;
@@ -83,4 +85,22 @@ export interface Registration {
   readonly skipNodeUpdate: boolean;
   readonly service: Omit<ServiceInstance, "createIndex" | "modifyIndex"> | undefined;
   readonly checks: readonly Omit<Check, "createIndex" | "modifyIndex">[];
+}
+
+/** One of the named ports of a service. */
+export interface ServicePort {
+  readonly name: string;
+  readonly port: number;
+  readonly isDefault: boolean;
+}
+
+/** The size of a datacenter's catalog. */
+export interface CatalogUsage {
+  readonly nodes: number;
+  readonly services: number;
+  readonly instances: number;
+  /** Instances other than proxies, gateways and the servers' own `consul` service. */
+  readonly plainInstances: number;
+  /** Service mesh instances by kind, including `connect-native`. */
+  readonly meshInstances: Readonly<Record<string, number>>;
 }

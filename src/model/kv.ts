@@ -53,6 +53,8 @@ export type KvWrite =
 /** Reads and checks that are available only in transactions. */
 export type KvRead =
   | { readonly verb: "get"; readonly key: ByteString }
+  /** Like `get`, but a missing key yields an entry without a value and with index 0. */
+  | { readonly verb: "get-or-empty"; readonly key: ByteString }
   | { readonly verb: "get-tree"; readonly prefix: ByteString }
   | { readonly verb: "check-index"; readonly key: ByteString; readonly index: number }
   | { readonly verb: "check-session"; readonly key: ByteString; readonly session: string }

@@ -19,6 +19,7 @@ import type { AclQueryResult, AclReplicationStatus, TokenGrants } from "./acl-ca
 import { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
 import type {
   CatalogNode,
+  CatalogUsage,
   Check,
   InstanceWithChecks,
   ServiceInstance,
@@ -252,6 +253,7 @@ export const RPC_METHODS = {
   "Internal.Node": defineReadMethod({ node: text }, returns<CatalogNodeDetails | undefined>()),
   /** Lists all instances, ordered by service name. */
   "Internal.Services": defineReadMethod({}, returns<readonly InstanceWithChecks[]>()),
+  "Operator.Usage": defineReadMethod({}, returns<CatalogUsage>()),
 
   /**
    * The leader queues the update and writes it later in a batch, dropping updates for unknown

@@ -34,6 +34,8 @@ export interface ReadMeta {
   /** Milliseconds since the responding server last heard from the leader, or 0 on the leader. */
   readonly lastContactMs: number;
   readonly knownLeader: boolean;
+  /** Set if ACLs removed rows from the result. Older servers never set it. */
+  readonly filteredByAcls?: true;
 }
 
 /** The result of a read. */

@@ -56,6 +56,7 @@ const service: FieldSchemas<Unindexed<ServiceInstance>> = {
   taggedAddresses: optional(dictionary(record({ address: text, port: integer }))),
   meta: pairs,
   port: integer,
+  ports: optional(list(record({ name: text, port: integer, isDefault: flag }))),
   socketPath: optional(text),
   weights: record({ passing: integer, warning: integer }),
   enableTagOverride: flag,
@@ -175,6 +176,7 @@ const writes: { readonly [V in KvWrite["verb"]]: Schema<Verb<KvWrite, V>> } = {
 };
 const reads: { readonly [V in KvRead["verb"]]: Schema<Verb<KvRead, V>> } = {
   get: record({ verb: oneOf("get"), key }),
+  "get-or-empty": record({ verb: oneOf("get-or-empty"), key }),
   "get-tree": record({ verb: oneOf("get-tree"), prefix: key }),
   "check-index": record({ verb: oneOf("check-index"), key, index: integer }),
   "check-session": record({ verb: oneOf("check-session"), key, session: text }),

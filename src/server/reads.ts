@@ -128,19 +128,35 @@ export class ReadRouter {
     const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
     // Read-only transactions never block.
     const options = method === "Txn.Read" ? { ...requested, minIndex: 0 } : requested;
+    return {
+      method,
+      request,
+      options,
+      read: this.#createReader(method, request, options),
+      onCancel,
+      forwarded,
+    };
+  }
+
+  /**
+   * Creates the function that runs a read. `filteredByAcls` does not depend on the filter
+   * expression, which would otherwise let a caller probe the contents of hidden rows.
+   */
+  #createReader<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    options: ReadOptions,
+  ): RoutedRead<M>["read"] {
     const found = (
       watch?: WatchSet,
       requester?: AuthorizationContext,
     ): Indexed<ReadMethodValue<M>> =>
       READ_HANDLERS[method](this.#deps.state, request, watch, requester);
-    return {
-      method,
-      request,
-      options,
-      read: this.#withAclAndSelection(method, request, options, found),
-      onCancel,
-      forwarded,
-    };
+    const read = this.#withAclAndSelection(method, request, options, found);
+    if (options.filter === "" || !this.#deps.access.settings.enabled) return read;
+    const unfiltered = { ...options, filter: "" };
+    const readAll = this.#createReader(method, { ...request, options: unfiltered }, unfiltered);
+    return (watch) => ({ ...read(watch), filteredByAcls: readAll().filteredByAcls === true });
   }
 
   /**
@@ -266,6 +282,8 @@ export class ReadRouter {
    */
   readonly #toLeaderResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
+    if (result.filteredByAcls === true)
+      return { value: result.value, meta: { index, ...LEADER_CONTACT, filteredByAcls: true } };
     const last = this.#lastResponse;
     if (last !== undefined && last.value === result.value && last.meta.index === index)
       return last as ReadResponse<T>;
@@ -277,9 +295,10 @@ export class ReadRouter {
   readonly #toStaleResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
+    const meta = { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader };
     return {
       value: result.value,
-      meta: { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader },
+      meta: result.filteredByAcls === true ? { ...meta, filteredByAcls: true } : meta,
     };
   };
 

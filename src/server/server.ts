@@ -47,6 +47,7 @@ import { PeerDialer } from "./peer-dialer.ts";
 import { RaftMembers } from "./raft-members.ts";
 import { ReadRouter } from "./reads.ts";
 import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
+import { registerUsageMetrics } from "./usage-metrics.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {
@@ -70,6 +71,7 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.logVersions);
+  scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
   const forwarder = new LeaderForwarder({
     leadership: context.leadership,

@@ -318,11 +318,10 @@ export class AntiEntropy implements Disposable {
     const service =
       value.serviceId === "" ? undefined : this.#options.local.serviceEntry(value.serviceId);
     if (service?.inSync === false) return; // the service write failed, so the check must wait
-    const removed = await this.#register({
-      service: undefined,
-      checks: [entry],
-      token: entry.token || this.#options.serviceToken({ checkId: entry.value.checkId }),
-    }).catch((error: unknown) => {
+    const send = (token: string): Promise<RemovedCatalogIds> =>
+      this.#register({ service: undefined, checks: [entry], token });
+    const token = entry.token || this.#options.serviceToken({ checkId: value.checkId });
+    const removed = await withAgentTokenFallback(token, send).catch((error: unknown) => {
       if (
         service === undefined ||
         !(error instanceof KvorumError) ||
@@ -422,16 +421,16 @@ export class AntiEntropy implements Disposable {
  * Sends a request with the registration's token and, if it is denied, with the agent's token. The
  * registration's token may have expired or been deleted.
  */
-async function withAgentTokenFallback(
+async function withAgentTokenFallback<T>(
   token: string,
-  send: (token: string) => unknown,
-): Promise<void> {
+  send: (token: string) => T,
+): Promise<Awaited<T>> {
   try {
-    await send(token);
+    return await send(token);
   } catch (error) {
     const isDenied = error instanceof KvorumError && error.code === "permission-denied";
     if (!isDenied || token === "") throw error;
-    await send("");
+    return await send("");
   }
 }
 

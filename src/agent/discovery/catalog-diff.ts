@@ -92,6 +92,7 @@ const FIELD_DEFAULTS: {
   taggedAddresses: {},
   meta: {},
   port: undefined,
+  ports: undefined,
   socketPath: undefined,
   weights: undefined,
   enableTagOverride: undefined,

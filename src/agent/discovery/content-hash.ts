@@ -35,6 +35,8 @@ function serviceHash(service: LocalService): bigint {
       Object.entries(service.meta ?? {}).map(([name, value]) => [name, textHash(value)]),
     ),
     Port: intHash(service.port),
+    // Consul 1.8.7 lacks this field, so hashing it when unset would change every hash.
+    ...(service.ports && { Ports: textHash(JSON.stringify(service.ports)) }),
     Address: textHash(service.address),
     TaggedAddresses: mapHash(
       addresses.map(([name, { address, port }]) => [

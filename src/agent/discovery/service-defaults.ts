@@ -28,6 +28,7 @@ export function toLocalService(definition: ServiceDefinition, node: string): Loc
     taggedAddresses: withDefaultTaggedAddresses(definition.taggedAddresses, address, port),
     meta: definition.meta,
     port,
+    ...(definition.ports === undefined ? {} : { ports: definition.ports }),
     ...(definition.socketPath === "" ? {} : { socketPath: definition.socketPath }),
     weights: withDefaultWeights(definition.weights),
     enableTagOverride: definition.enableTagOverride,

@@ -2,13 +2,14 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
+import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
 import type { Call } from "./call.ts";
 import { withAclEnforcement } from "./guarded-agent.ts";
-import type { AgentAclService } from "./interfaces.ts";
+import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import type { Route, RouteContext } from "./route.ts";
-import type { RouteResponse } from "./route-response.ts";
+import { FILTERED_HEADERS, type RouteResponse } from "./route-response.ts";
 import { rejectUnsupportedScope } from "./scope.ts";
 
 /** Allows everything. Used when ACLs are disabled. */
@@ -94,18 +95,36 @@ function isAgentRoute(route: Route): boolean {
   return own;
 }
 
+/** Counts the rows of the agent's lists, by route, to detect whether ACLs hide any of them. */
+const LIST_SIZES: Readonly<
+  Record<string, (agent: AgentApi, call: Call) => number | Promise<number>>
+> = {
+  "/v1/agent/services": ({ local }) => local.services("").length,
+  "/v1/agent/checks": ({ local }) => local.checks("").length,
+  "/v1/agent/members": async (agent, { query }) =>
+    (await agent.members({ wan: query.get("wan") !== "", segment: "" })).length,
+  "/v1/event/list": ({ events }) => events.recent().length,
+};
+
 async function handleGuarded(
   route: Route,
   call: Call,
   context: RouteContext,
 ): Promise<RouteResponse> {
   const authorizer = await context.access.authorizer(call.token);
-  return toAwaitable(
+  const agent = withAclEnforcement(context.agent, authorizer, context.config.nodeName);
+  const response = await toAwaitable(
     route.handle(call, {
       ...STABLE_SHAPE,
       ...context,
       authorizer,
-      agent: withAclEnforcement(context.agent, authorizer, context.config.nodeName),
+      agent,
     }),
   );
+  const countRows = LIST_SIZES[route.path];
+  if (countRows === undefined || authorizer.accessorId === ANONYMOUS_TOKEN_ID) return response;
+  const isFiltered = (await countRows(agent, call)) < (await countRows(context.agent, call));
+  return isFiltered
+    ? { ...response, headers: [...response.headers, ...FILTERED_HEADERS] }
+    : response;
 }

@@ -20,9 +20,14 @@ export interface HttpContext {
 }
 
 /** Returns the headers added to every API response, as alternating names and values. */
-function extraHeaders({ responseHeaders, translateWanAddrs }: HttpConfig): readonly string[] {
+function extraHeaders({
+  responseHeaders,
+  translateWanAddrs,
+  aclPolicies,
+}: HttpConfig): readonly string[] {
   return [
     ...Object.entries(responseHeaders).flat(),
+    ...(aclPolicies === undefined ? [] : ["X-Consul-Default-Acl-Policy", aclPolicies.default]),
     ...(translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : []),
   ];
 }
@@ -37,6 +42,8 @@ export function createHttpContext({
   config,
   platform,
 }: Omit<HttpOptions, "listenAddresses">): HttpContext {
+  const labels = { version: config.version, pre_release: "" };
+  platform.metrics.gauge("version", "Always 1; the label holds the Consul version", labels).set(1);
   const table = new RouteTable(ROUTES);
   const clientLimits = new ClientLimits(config.clientLimits, platform);
   return {

@@ -227,6 +227,8 @@ export interface ClientLimitSettings {
 export interface HttpConfig {
   /** `acl.enabled`. */
   readonly accessControl: boolean;
+  /** The effective `acl.default_policy` and `acl.down_policy`, which responses report. */
+  readonly aclPolicies?: { readonly default: string; readonly down: string };
   readonly datacenter: string;
   readonly nodeName: string;
   /** The agent version that the web UI displays. */

@@ -29,13 +29,13 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
     open,
   ],
   [
-    / \/v1\/agent\/(self|members|suspicions|metrics|host|journal|maintenance|services?|checks?|health)(\/|$)/,
+    / \/v1\/agent\/(self|version|members|suspicions|metrics|host|journal|maintenance|services?|checks?|health)(\/|$)/,
     open,
   ],
   [/ \/v1\/internal\/(ui|acl)\//, open],
   [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
   // Routes used by monitoring.
-  [/^GET \/v1\/operator\/(raft|autopilot)\/|^GET \/v1\/operator\/kvorum\/raft$/, open],
+  [/^GET \/v1\/operator\/(raft|autopilot)\/|^GET \/v1\/operator\/(kvorum\/raft|usage)$/, open],
   // The service mesh routes have constant responses.
   [
     / \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/,

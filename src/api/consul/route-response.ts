@@ -52,6 +52,8 @@ export function formatBody({ body, json }: RouteResponse, pretty: boolean): Resp
 }
 
 export const NO_HEADERS: readonly string[] = [];
+/** Marks a response from which ACLs removed rows. */
+export const FILTERED_HEADERS: readonly string[] = ["X-Consul-Results-Filtered-By-ACLs", "true"];
 const JSON_TYPE = "application/json";
 const TEXT_TYPE = "text/plain; charset=utf-8";
 
@@ -95,12 +97,15 @@ export function bytesResponse(
  * treat 0 as "no index".
  */
 export function metaHeaders(meta: ReadMeta): string[] {
-  return [
+  const headers = [
     "X-Consul-Index",
     meta.index === 0 ? "1" : String(meta.index),
     "X-Consul-Knownleader",
     meta.knownLeader ? "true" : "false",
     "X-Consul-Lastcontact",
     meta.lastContactMs === 0 ? "0" : String(Math.trunc(meta.lastContactMs)),
+    "X-Consul-Query-Backend",
+    "blocking-query",
   ];
+  return meta.filteredByAcls === true ? headers.concat(FILTERED_HEADERS) : headers;
 }

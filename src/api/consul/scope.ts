@@ -14,7 +14,10 @@ const UNSUPPORTED_SCOPES = Object.entries({
 /** Query parameters that narrow a result, and must therefore never be ignored. */
 const FILTERS = ["filter", "node-meta"];
 
-/** Throws `bad-request` if the call selects another scope, or has a filter that the route lacks. */
+/**
+ * Throws `bad-request` if the call selects another scope, requests service mesh data, or has a
+ * filter that the route lacks.
+ */
 export function rejectUnsupportedScope(route: Route, { query }: Call): void {
   if (query === Query.NONE) return;
   // The Engine API has parameters of its own.
@@ -23,6 +26,10 @@ export function rejectUnsupportedScope(route: Route, { query }: Call): void {
     if (query.get(name) !== "" && !route.parameters.some((parameter) => parameter.name === name))
       throw badRequest(`Invalid query parameter: "${name}" - This endpoint does not support it`);
   }
+  if (query.has("merge-central-config"))
+    throw badRequest(
+      'Invalid query parameter: "merge-central-config" - Kvorum has no service mesh, so config entries have no effect',
+    );
   for (const [name, reason] of UNSUPPORTED_SCOPES) {
     const value = query.get(name);
     const isDefault = value === "default" && (name === "ns" || name === "partition");

@@ -12,6 +12,7 @@ import {
 import { assert } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
+import { CertificateExpiryMetric } from "./certificate-metric.ts";
 import {
   buildServerOptions,
   type ConnectionLimits,
@@ -71,6 +72,8 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       secureServers.push(server);
       secureAddresses.push(await open(server, address, "https"));
     }
+    const expiry = new CertificateExpiryMetric(options.platform);
+    if (options.secure !== undefined) expiry.track(options.secure.credentials.cert);
     return {
       addresses,
       secureAddresses,
@@ -78,8 +81,12 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       changeCredentials: (credentials) => {
         for (const server of secureServers)
           withTlsConfigErrors(() => applyTlsOptions(server, toHttpsTlsOptions(credentials)));
+        if (secureServers.length > 0) expiry.track(credentials.cert);
       },
-      [Symbol.asyncDispose]: () => close(servers, options),
+      [Symbol.asyncDispose]() {
+        expiry[Symbol.dispose]();
+        return close(servers, options);
+      },
     };
   } catch (error) {
     await close(servers, options);

@@ -4,12 +4,17 @@ import type { Endpoint } from "./table.ts";
 
 /**
  * Latency histograms for all routes, registered at startup under Consul's names, such as
- * `http.GET.v1.kv._`.
+ * `http.GET.v1.kv._`. Current Consul replaced them with `api.http`, which has the route in its
+ * labels. Its series are registered on first use.
  */
 export class RouteLatencyMetrics {
   readonly #byEndpoint = new Map<Endpoint, ReadonlyMap<string, Histogram>>();
+  /** Maps each route's histogram to its `api.http` series. */
+  readonly #labeled = new Map<Histogram, Histogram>();
+  readonly #metrics: Metrics;
 
   constructor(endpoints: readonly Endpoint[], metrics: Metrics) {
+    this.#metrics = metrics;
     for (const endpoint of endpoints) {
       const timers = [...endpoint.byMethod.values()].map((route): [string, Histogram] => [
         route.method,
@@ -23,6 +28,15 @@ export class RouteLatencyMetrics {
   }
 
   observe(endpoint: Endpoint, method: string, ms: number): void {
-    this.#byEndpoint.get(endpoint)?.get(method)?.observe(ms);
+    const histogram = this.#byEndpoint.get(endpoint)?.get(method);
+    if (histogram === undefined) return;
+    histogram.observe(ms);
+    let labeled = this.#labeled.get(histogram);
+    if (labeled === undefined) {
+      const labels = { method, path: endpoint.pattern.slice(1).replaceAll("/", "_") };
+      labeled = this.#metrics.histogram("api.http", "HTTP request latency in milliseconds", labels);
+      this.#labeled.set(histogram, labeled);
+    }
+    labeled.observe(ms);
   }
 }

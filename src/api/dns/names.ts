@@ -27,8 +27,8 @@ const KINDS: ReadonlySet<string> = new Set([
 
 /**
  * Parses the lowercase labels before the domain. The last keyword label selects the lookup kind.
- * The label after it is the datacenter, which defaults to the local one. SRV queries may omit
- * `service` after `_name._protocol` (RFC 2782).
+ * The label after it is the datacenter, optionally followed by `dc`. It defaults to the local one.
+ * SRV queries may omit `service` after `_name._protocol` (RFC 2782).
  */
 export function parseQueryName(
   labels: readonly string[],
@@ -53,7 +53,8 @@ function parseByKind(
 ): ParsedQueryName {
   if (kind === "addr")
     return before.length === 1 ? { kind: "address", hex: before[0] ?? "" } : INVALID;
-  if (before.length === 0 || after.length > 1) return INVALID;
+  const hasDatacenterLabel = after.length === 2 && after[1] === "dc";
+  if (before.length === 0 || (after.length > 1 && !hasDatacenterLabel)) return INVALID;
   const datacenter = after[0] ?? localDatacenter;
   if (kind === "node") return { kind: "node", node: before.join("."), datacenter };
   if (kind === "query") return { kind: "query", query: before.join("."), datacenter };

@@ -25,7 +25,10 @@ export const kvImport: Command = {
   usage: "kv import [options] DATA",
   help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [NAMESPACE_FLAG],
+  flags: [
+    NAMESPACE_FLAG,
+    { name: "prefix", kind: "string", help: "Path under which the keys are imported." },
+  ],
   async run(flags, terminal) {
     const [argument] = flags.rest;
     if (argument === undefined) return failCommand(terminal, "Error! Missing DATA argument");
@@ -51,7 +54,8 @@ export const kvImport: Command = {
       { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
         const kv = new KvClient(client);
-        for (const { key, flags: kvFlags, value } of entries) {
+        for (const { key: exportedKey, flags: kvFlags, value } of entries) {
+          const key = addPrefix(flags.string("prefix"), exportedKey);
           const bytes = tryDecodeBase64(value);
           if (bytes instanceof BadRequestError)
             return failCommand(
@@ -70,6 +74,12 @@ export const kvImport: Command = {
     );
   },
 };
+
+/** Joins a prefix and a key with exactly one slash. */
+function addPrefix(prefix: string, key: string): string {
+  const directory = prefix.replace(/^\/+|\/+$/g, "");
+  return directory === "" ? key : `${directory}/${key.replace(/^\/+/, "")}`;
+}
 
 /** Parses the output of `kv export`. Throws `JsonSyntaxError` or `BadRequestError`. */
 function readEntries(text: string): readonly Entry[] {

@@ -20,6 +20,11 @@ import { failCommand, withApiClient } from "../command-helpers.ts";
 import { type FlagSpec, type Flags, parseFlagBoolean } from "../flags.ts";
 
 const FLAGS: readonly FlagSpec[] = [
+  {
+    name: "filter",
+    kind: "string",
+    help: "Filter expression, with -type=services, nodes, service or checks.",
+  },
   { name: "key", kind: "string", help: "Key to watch, with -type=key." },
   {
     name: "name",
@@ -123,7 +128,7 @@ function buildWatchPlan(flags: Flags): WatchPlan | string {
   const getOptional = (name: string): string | undefined => flags.string(name) || undefined;
   const from = new WatchParameters({
     ...Object.fromEntries(
-      ["type", "datacenter", "key", "name", "prefix", "service", "state"].map((name) => [
+      ["type", "datacenter", "filter", "key", "name", "prefix", "service", "state"].map((name) => [
         name,
         getOptional(name),
       ]),

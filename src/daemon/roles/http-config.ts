@@ -17,6 +17,10 @@ export function buildHttpConfig(config: RuntimeConfig): HttpConfig {
     datacenter: config.datacenter,
     nodeName: config.nodeName,
     accessControl: config.access.enabled,
+    aclPolicies: {
+      default: config.access.enabled ? config.access.defaultPolicy : "allow",
+      down: config.access.downPolicy,
+    },
     version: consulVersion,
     ui: config.ui.enabled,
     uiContentPath: config.ui.contentPath,

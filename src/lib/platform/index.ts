@@ -45,6 +45,11 @@ export {
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
-export { TlsContext, type TlsContextOptions, type TlsPeer } from "./tls-context.ts";
+export {
+  getCertificateExpiry,
+  TlsContext,
+  type TlsContextOptions,
+  type TlsPeer,
+} from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";
 export { listenAtPath, type SocketAccess } from "./unix-socket.ts";

@@ -258,6 +258,8 @@ export interface Metrics {
   counter(name: string, help: string, labels?: MetricLabels): Counter;
   gauge(name: string, help: string, labels?: MetricLabels): Gauge;
   histogram(name: string, help: string, labels?: MetricLabels): Histogram;
+  /** Calls `refresh` before the metrics are read, until the result is disposed of. */
+  beforeReading?(refresh: () => void): Disposable;
 }
 
 /**

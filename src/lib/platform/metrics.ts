@@ -38,7 +38,7 @@ export class RealMetrics implements Metrics, MetricsView {
   readonly #options: MetricsOptions;
   readonly #families = new Map<string, MetricFamily>();
   readonly #series = new Map<string, Series>();
-  readonly #beforeReading: (() => void)[] = [];
+  readonly #beforeReading = new Set<() => void>();
   readonly #sinkHolder: SampleSink = { sink: undefined };
   #filter = new MetricFilter({ passByDefault: true, rules: [] });
   #interval: number;
@@ -80,8 +80,9 @@ export class RealMetrics implements Metrics, MetricsView {
    * Registers a callback that runs before metrics are read, for gauges that are cheaper to compute
    * on demand.
    */
-  beforeReading(refresh: () => void): void {
-    this.#beforeReading.push(refresh);
+  beforeReading(refresh: () => void): Disposable {
+    this.#beforeReading.add(refresh);
+    return { [Symbol.dispose]: () => void this.#beforeReading.delete(refresh) };
   }
 
   /** Forwards all future values to an external sink. */

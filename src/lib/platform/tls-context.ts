@@ -215,3 +215,8 @@ function describeKeyPairError(error: unknown): string {
     ? "tls: private key does not match public key"
     : message;
 }
+
+/** Returns the time at which a PEM certificate expires, in Unix milliseconds. */
+export function getCertificateExpiry(certificate: string | Uint8Array): number {
+  return Date.parse(new X509Certificate(certificate).validTo);
+}

@@ -7,6 +7,7 @@ import type {
 } from "../catalog.ts";
 import { writeChecks } from "./check.ts";
 import { memoizeEncoder } from "./memoize.ts";
+import { writePortsField } from "./ports.ts";
 import { writeConnect, writeProxy } from "./proxy.ts";
 import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
 
@@ -33,7 +34,7 @@ export function writeService(service: ServiceInstance, nilTags: UnsetTagsEncodin
   const tagged = hasMembers(service.taggedAddresses)
     ? `"TaggedAddresses":${writeAddresses(service)},`
     : "";
-  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxy(service.proxy)},"Connect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writePortsField(service, "Ports")}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxy(service.proxy)},"Connect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
 /**
@@ -44,7 +45,7 @@ export function writeServiceNode(instance: ServiceWithNode): string {
   const tagged = hasMembers(service.taggedAddresses)
     ? `"ServiceTaggedAddresses":${writeAddresses(service)},`
     : "";
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxy(service.proxy)},"ServiceConnect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writePortsField(service, "ServicePorts")}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxy(service.proxy)},"ServiceConnect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
 export const writeServiceNodes = memoizeEncoder((instances: readonly ServiceWithNode[]): string =>

@@ -14,6 +14,7 @@ import {
   struct,
 } from "./go-struct.ts";
 import { memoizeEncoder } from "./memoize.ts";
+import { unimplementedField } from "./unsupported.ts";
 import { writeList, writeStringList } from "./write.ts";
 
 /**
@@ -67,6 +68,7 @@ const definitionBody = struct(
     H2PING: goString,
     H2PingUseTLS: goBool,
     OSService: goString,
+    SessionName: unimplementedField,
     // The Go API client's names for the three durations. They take precedence if set, and appear
     // only in transactions.
     IntervalDuration: goDuration,

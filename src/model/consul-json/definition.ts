@@ -15,6 +15,7 @@ import {
   optional,
   struct,
 } from "./go-struct.ts";
+import { encodePorts, portsField, toServicePorts } from "./ports.ts";
 import { proxySettingsField } from "./proxy.ts";
 import { meshField, TENANCY_FIELDS, unimplementedField } from "./unsupported.ts";
 
@@ -97,7 +98,7 @@ const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
 const SERVICE_FIELDS = {
   ...TENANCY_FIELDS,
   Locality: meshField,
-  Ports: unimplementedField,
+  Ports: portsField,
   Kind: goString,
   ID: goString,
   Name: goString,
@@ -241,6 +242,7 @@ export function encodeServiceDefinition(definition: ServiceDefinition): JsonObje
           ),
     Meta: definition.meta ?? null,
     Port: definition.port,
+    Ports: definition.ports && encodePorts(definition.ports),
     SocketPath: definition.socketPath,
     Weights: weight === undefined ? null : { Passing: weight.passing, Warning: weight.warning },
     Token: definition.token,
@@ -267,7 +269,7 @@ function toServiceDefinition(decoded: DecodedValue<typeof serviceFields>): Servi
         ]),
       ),
     meta: decoded.Meta,
-    port: decoded.Port,
+    ...toServicePorts(decoded),
     socketPath: decoded.SocketPath,
     weights: decoded.Weights && {
       passing: decoded.Weights.Passing,

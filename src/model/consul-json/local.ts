@@ -8,6 +8,7 @@ import {
 } from "../../lib/util/json.ts";
 import type { LocalCheck, LocalService } from "../agent.ts";
 import { writeCheck } from "./check.ts";
+import { writePortsField } from "./ports.ts";
 import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
 
 /** The health of a service instance, according to its agent's local checks. */
@@ -40,7 +41,7 @@ export function writeAgentService(service: LocalService, contentHash = ""): stri
   const connect = isJsonObject(service.connect as JsonValue | undefined)
     ? `,"Connect":${writeJson(service.connect as JsonObject)}`
     : "";
-  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${writeStringList(service.tags ?? [])},"Meta":${writeStringMap(service.meta ?? {})},"Port":${service.port},"Address":${quoteJson(service.address)}${socket}${tagged},"Weights":{"Passing":${service.weights.passing},"Warning":${service.weights.warning}},"EnableTagOverride":${service.enableTagOverride}${hash}${writeProxyField(service)}${connect}}`;
+  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${writeStringList(service.tags ?? [])},"Meta":${writeStringMap(service.meta ?? {})},"Port":${service.port}${writePortsField(service, "Ports")},"Address":${quoteJson(service.address)}${socket}${tagged},"Weights":{"Passing":${service.weights.passing},"Warning":${service.weights.warning}},"EnableTagOverride":${service.enableTagOverride}${hash}${writeProxyField(service)}${connect}}`;
 }
 
 /** Encodes the `agent/checks` response, keyed by check ID. */

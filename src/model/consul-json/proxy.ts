@@ -11,6 +11,7 @@ import {
   optional,
   struct,
 } from "./go-struct.ts";
+import { enterpriseField, meshField, peeringField } from "./unsupported.ts";
 
 const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
@@ -30,6 +31,11 @@ export function writeConnect(settings: unknown): string {
 
 const meshGateway = struct("structs.MeshGatewayConfig", { Mode: goString });
 const UPSTREAM = {
+  DestinationPartition: enterpriseField,
+  DestinationPeer: peeringField,
+  LocalBindSocketPath: meshField,
+  LocalBindSocketMode: meshField,
+  CentrallyConfigured: meshField,
   DestinationType: goString,
   DestinationNamespace: goString,
   DestinationName: goString,
@@ -59,6 +65,11 @@ const exposePath = struct("structs.ExposePath", EXPOSE_PATH, {
   spellings: { listener_port: "ListenerPort", local_path_port: "LocalPathPort" },
 });
 const PROXY = {
+  EnvoyExtensions: meshField,
+  LocalServiceSocketPath: meshField,
+  Mode: meshField,
+  TransparentProxy: meshField,
+  AccessLogs: meshField,
   DestinationServiceName: goString,
   DestinationServiceID: goString,
   LocalServiceAddress: goString,

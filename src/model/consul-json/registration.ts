@@ -15,14 +15,9 @@ import {
   raftIndexField,
   struct,
 } from "./go-struct.ts";
+import { portsField, toServicePorts } from "./ports.ts";
 import { connectSettingsField, proxySettingsField } from "./proxy.ts";
-import {
-  enterpriseField,
-  meshField,
-  peeringField,
-  TENANCY_FIELDS,
-  unimplementedField,
-} from "./unsupported.ts";
+import { enterpriseField, meshField, peeringField, TENANCY_FIELDS } from "./unsupported.ts";
 
 const address = struct("structs.ServiceAddress", { Address: goString, Port: goInt });
 const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
@@ -30,7 +25,7 @@ const service = struct("structs.NodeService", {
   ...TENANCY_FIELDS,
   PeerName: peeringField,
   Locality: meshField,
-  Ports: unimplementedField,
+  Ports: portsField,
   SocketPath: goString,
   Datacenter: goString,
   ContentHash: goString,
@@ -86,6 +81,7 @@ const registration = struct("structs.RegisterRequest", {
   ModifyIndex: raftIndexField,
 });
 const deregistration = struct("structs.DeregisterRequest", {
+  PeerName: peeringField,
   ...TENANCY_FIELDS,
   Datacenter: goString,
   Node: goString,
@@ -173,7 +169,7 @@ function toServiceInstance(
         ]),
       ),
     meta: decoded.Meta,
-    port: decoded.Port,
+    ...toServicePorts(decoded),
     ...(decoded.SocketPath === "" ? {} : { socketPath: decoded.SocketPath }),
     weights: normalizeWeights(decoded.Weights),
     enableTagOverride: decoded.EnableTagOverride,

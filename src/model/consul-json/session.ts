@@ -12,6 +12,7 @@ import {
   toInt64,
   typeMismatchError,
 } from "./go-struct.ts";
+import { enterpriseField } from "./unsupported.ts";
 import { writeList, writeStringList } from "./write.ts";
 
 /** Encodes a session as Consul 1.8.7 does. */
@@ -87,6 +88,8 @@ const serviceCheck = struct(
 const sessionBody = struct(
   "struct { LockDelay interface {}; *structs.Alias }",
   {
+    Namespace: enterpriseField,
+    Partition: enterpriseField,
     ID: goString,
     Name: optional(goString),
     Node: optional(goString),

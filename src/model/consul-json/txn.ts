@@ -22,15 +22,10 @@ import {
   uint64,
 } from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
+import { portsField, toServicePorts } from "./ports.ts";
 import { txnProxyField } from "./proxy.ts";
 import { normalizeWeights } from "./registration.ts";
-import {
-  enterpriseField,
-  meshField,
-  peeringField,
-  TENANCY_FIELDS,
-  unimplementedField,
-} from "./unsupported.ts";
+import { enterpriseField, meshField, peeringField, TENANCY_FIELDS } from "./unsupported.ts";
 import { writeList } from "./write.ts";
 
 const kvOp = struct("api.KVTxnOp", {
@@ -61,8 +56,8 @@ const service = struct("api.AgentService", {
   ...TENANCY_FIELDS,
   PeerName: peeringField,
   Locality: meshField,
-  Ports: unimplementedField,
-  SocketPath: unimplementedField,
+  Ports: portsField,
+  SocketPath: goString,
   Datacenter: goString,
   Kind: goString,
   ID: goString,
@@ -173,6 +168,7 @@ function toKvOp(decoded: NonNullable<DecodedTxnOp["KV"]>): TxnOp {
       return { kind: "kv", op: { verb, key, value, flags, session } };
     case "delete":
     case "get":
+    case "get-or-empty":
     case "check-not-exists":
       return { kind: "kv", op: { verb, key } };
     case "delete-cas":
@@ -248,7 +244,8 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
       address: input.Address,
       taggedAddresses: undefined,
       meta: input.Meta,
-      port: input.Port,
+      ...toServicePorts(input),
+      ...(input.SocketPath === "" ? {} : { socketPath: input.SocketPath }),
       weights: normalizeWeights(input.Weights),
       enableTagOverride: input.EnableTagOverride,
       proxy: undefined,

@@ -1,6 +1,12 @@
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { withDenialDetail } from "../../model/acl/index.ts";
-import type { MethodName, MethodRequest, MethodResponse, TxnResponse } from "../../model/index.ts";
+import {
+  ANONYMOUS_TOKEN_ID,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type TxnResponse,
+} from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import {
   type AuthorizationContext,
@@ -12,6 +18,7 @@ import { METHOD_ACL_CHECKS } from "./gates.ts";
 import { allowsHostPods } from "./resources.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
+import { hasFewerRows } from "./visible.ts";
 
 /** The server's single enforcement point for ACLs. With ACLs disabled, it costs one flag check. */
 export class AclEnforcer {
@@ -50,17 +57,13 @@ export class AclEnforcer {
       const rejected = rejectDeniedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // The casts are safe because `V` is the value type of this method's reader.
-      return gate.show === undefined
-        ? found
-        : {
-            ...STABLE_SHAPE,
-            ...found,
-            value: gate.show(
-              requester,
-              found.value as ResponseValue<MethodResponse<M>>,
-              request,
-            ) as V,
-          };
+      if (gate.show === undefined) return found;
+      const all = found.value as ResponseValue<MethodResponse<M>>;
+      const value = gate.show(requester, all, request) as V;
+      // Anonymous callers must not learn that hidden rows exist.
+      const filteredByAcls =
+        requester.authorizer.accessorId !== ANONYMOUS_TOKEN_ID && hasFewerRows(value, all);
+      return { ...STABLE_SHAPE, ...found, value, filteredByAcls };
     };
   }
 

@@ -85,7 +85,7 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
 
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
 function checkKvRead({ authorizer }: AuthorizationContext, read: KvRead): void {
-  if (read.verb === "get" || read.verb === "get-tree") return;
+  if (read.verb === "get" || read.verb === "get-or-empty" || read.verb === "get-tree") return;
   requirePermission(
     authorizer.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
   );
@@ -152,5 +152,5 @@ function canReadResult(requester: AuthorizationContext, result: TxnResult): bool
 const isDelete = (verb: CatalogVerb): boolean => verb === "delete" || verb === "delete-cas";
 
 function isKvRead(op: KvWrite | KvRead): op is KvRead {
-  return op.verb === "get" || op.verb === "get-tree" || op.verb.startsWith("check-");
+  return op.verb.startsWith("get") || op.verb.startsWith("check-");
 }

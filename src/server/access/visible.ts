@@ -20,6 +20,18 @@ export function filterVisible<T>(rows: readonly T[], isVisible: (row: T) => bool
   return rows.every(isVisible) ? rows : rows.filter(isVisible);
 }
 
+/** Reports whether filtering removed a row at any depth. A redacted field does not count. */
+export function hasFewerRows(visible: unknown, all: unknown): boolean {
+  if (visible === all || !isContainer(all)) return false;
+  if (!isContainer(visible)) return true;
+  if (Array.isArray(all) && Array.isArray(visible) && visible.length < all.length) return true;
+  return Object.keys(all).some((key) => hasFewerRows(visible[key], all[key]));
+}
+
+function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null;
+}
+
 export const canReadNode = ({ authorizer }: AuthorizationContext, node: string): boolean =>
   authorizer.allows("node", node, "read");
 export const canReadService = ({ authorizer }: AuthorizationContext, service: string): boolean =>

@@ -25,6 +25,7 @@ import { checkQueryId } from "./query-rules.ts";
 import { normalizeTxn } from "./registration.ts";
 import { readResourceChanges, readResources } from "./resources.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
+import { readCatalogUsage } from "./usage.ts";
 
 /** The methods that read replicated state and return an index. */
 export type ReadMethodName = MethodsByHandlerRole<"state">;
@@ -72,6 +73,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     allInstances(state.dump.instances(nodeMeta, watch)),
   "Internal.Nodes": (state, _request, watch) => state.dump.nodes(watch),
   "Internal.Node": (state, { node }, watch) => state.dump.node(node, watch),
+  "Operator.Usage": (state, _request, watch) => readCatalogUsage(state, watch),
   "Internal.Services": (state, _request, watch) => state.dump.instances({}, watch),
   "Coordinate.ListNodes": (state, _request, watch) => state.coordinates.list(watch),
   "Coordinate.Node": (state, { node }, watch) => state.coordinates.node(node, watch),

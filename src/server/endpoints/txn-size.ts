@@ -27,6 +27,7 @@ export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly Tx
 function entriesReadBy({ kv }: Pick<StateStore, "kv">, op: TxnOp): readonly KvEntry[] {
   if (op.kind !== "kv") return [];
   if (op.op.verb === "get-tree") return kv.list(op.op.prefix).value;
-  const entry = op.op.verb === "get" ? kv.get(op.op.key).value : undefined;
+  if (op.op.verb !== "get" && op.op.verb !== "get-or-empty") return [];
+  const entry = kv.get(op.op.key).value;
   return entry === undefined ? [] : [entry];
 }

@@ -47,6 +47,20 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   // Catalog
   "catalog.sync/heeds.registered": [1, "omit"],
   "catalog.removals/restored": [1, "keep"],
+  ...declareRequired(
+    3,
+    [
+      "catalog.services/",
+      "catalog.register/service.",
+      "catalog.sync/registration.service.",
+      "txn/ops.service.",
+      "txn.remove/ops.service.",
+    ],
+    ["ports"],
+  ),
+
+  // Transactions
+  ...declareRequired(3, ["txn/", "txn.remove/"], ["ops.op.verb=get-or-empty"]),
 
   // Restore
   "restore/keep": [2, "reject"],

@@ -11,6 +11,8 @@ export interface Indexed<T> {
    * that data changes.
    */
   readonly shown?: number;
+  /** True if ACLs removed rows from the value. */
+  readonly filteredByAcls?: boolean;
 }
 
 /**

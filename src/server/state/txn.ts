@@ -1,5 +1,5 @@
 import { BugError, unreachable } from "../../lib/util/assert.ts";
-import type { ByteString } from "../../lib/util/byte-string.ts";
+import { type ByteString, utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { goQuote, goQuoteBytes } from "../../lib/util/go-quote.ts";
 import { integer, list, record } from "../../lib/util/schema.ts";
 import {
@@ -70,9 +70,7 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
 export function isReadOnlyOp(op: TxnOp): boolean {
   switch (op.kind) {
     case "kv":
-      return ["get", "get-tree", "check-index", "check-session", "check-not-exists"].includes(
-        op.op.verb,
-      );
+      return op.op.verb.startsWith("get") || op.op.verb.startsWith("check-");
     case "node":
     case "service":
     case "check":
@@ -111,6 +109,10 @@ function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
           withValue: true,
         },
       ];
+    case "get-or-empty": {
+      const entry = tx.tables.kv.rows.get(op.key) ?? createEmptyEntry(op.key);
+      return [{ kind: "kv", entry, withValue: true }];
+    }
     case "get-tree":
       return tx.tables.kv.rows
         .valuesUnder(op.prefix)
@@ -191,6 +193,11 @@ function requireEntry(tx: WriteTx, key: ByteString, missing: (quoted: string) =>
   const entry = tx.tables.kv.rows.get(key);
   if (entry === undefined) throw new CommandRejectedError(missing(goQuoteBytes(key)));
   return entry;
+}
+
+function createEmptyEntry(key: ByteString): KvEntry {
+  const value = utf8ToByteString("");
+  return { key, value, flags: 0n, lockIndex: 0, session: "", createIndex: 0, modifyIndex: 0 };
 }
 
 function withoutValue(entry: KvEntry): readonly TxnResult[] {

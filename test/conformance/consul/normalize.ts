@@ -16,6 +16,12 @@ import { AGENT_RECOVERY_TOKEN, MANAGEMENT_TOKEN, type Step } from "./scenario.ts
 
 const COMPARED_HEADER =
   /^(content-(type|encoding|security-policy)|x-content-type-options|vary|location|allow|x-cache|age|www-authenticate|(x-consul|access-control|x-kit)-.*)$/;
+/** Headers that Kvorum sends because current Consul does. The recordings predate them. */
+const NEWER_HEADERS = [
+  "x-consul-default-acl-policy",
+  "x-consul-query-backend",
+  "x-consul-results-filtered-by-acls",
+];
 const INDEX_FIELDS = ["CreateIndex", "ModifyIndex"];
 const VERSION_FIELDS = [
   "Version",
@@ -71,7 +77,7 @@ export class Normalizer {
   }
 
   #headers(step: Step, response: Response): JsonObject {
-    const dropped = (step.drop ?? []).map((name) => name.toLowerCase());
+    const dropped = [...NEWER_HEADERS, ...(step.drop ?? [])].map((name) => name.toLowerCase());
     const compared = Object.entries(response.headers).filter(
       ([name]) => COMPARED_HEADER.test(name) && !dropped.includes(name),
     );

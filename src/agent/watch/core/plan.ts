@@ -26,25 +26,25 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
   },
   services: (params) => ({
     schema: WATCH_OUTPUT_SCHEMAS.services,
-    question: { path: "/v1/catalog/services", query: { stale: params.flag("stale") } },
+    question: { path: "/v1/catalog/services", query: parseListParams(params) },
   }),
   nodes: (params) => ({
     schema: WATCH_OUTPUT_SCHEMAS.nodes,
-    question: { path: "/v1/catalog/nodes", query: { stale: params.flag("stale") } },
+    question: { path: "/v1/catalog/nodes", query: parseListParams(params) },
   }),
   service(params) {
-    const stale = params.flag("stale");
+    const common = parseListParams(params);
     const service = params.text("service");
     const tag = params.texts("tag");
     if (service === "") throw new WatchConfigError("Must specify a single service to watch");
-    const query = { stale, passing: params.flag("passingonly") ? "1" : undefined, tag };
+    const query = { ...common, passing: params.flag("passingonly") ? "1" : undefined, tag };
     return {
       schema: WATCH_OUTPUT_SCHEMAS.instances,
       question: { path: `/v1/health/service/${encodeURIComponent(service)}`, query },
     };
   },
   checks(params) {
-    const query = { stale: params.flag("stale") };
+    const query = parseListParams(params);
     const service = params.text("service");
     const state = params.text("state");
     if (service !== "" && state !== "")
@@ -120,6 +120,13 @@ export function isConnectWatchType(type: string): boolean {
 export function rejectUnknownWatchParams(params: WatchParameters): void {
   if (params.remaining.length > 0)
     throw new WatchConfigError(`Invalid parameters: [${params.remaining.join(" ")}]`);
+}
+
+/** Consumes the parameters of watches on catalog and health lists. */
+function parseListParams(params: WatchParameters): WatchQuery["query"] {
+  const stale = params.flag("stale");
+  const filter = params.text("filter");
+  return filter === "" ? { stale } : { stale, filter };
 }
 
 function required(params: WatchParameters, name: string, missingMessage: string): string {

@@ -27,6 +27,16 @@ export const agentRoutes: readonly Route[] = [
   },
   {
     method: "GET",
+    path: "/v1/agent/version",
+    description: "Get the Consul version that this agent reports",
+    parameters: [],
+    body: NO_BODY,
+    responses: { 200: "SHA, BuildDate, HumanVersion, FIPS" },
+    handle: (_call, { config }) =>
+      jsonResponse(writeJson({ SHA: "", BuildDate: "", HumanVersion: config.version, FIPS: "" })),
+  },
+  {
+    method: "GET",
     path: "/v1/agent/members",
     description: "List the members of the cluster, as this agent sees them",
     parameters: [

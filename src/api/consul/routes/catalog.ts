@@ -49,6 +49,7 @@ import {
   translateNode,
   translateService,
 } from "../translate-addresses.ts";
+import { requireUpgradedServers } from "../upgrade.ts";
 import { readFilteredServices } from "./catalog-filter.ts";
 
 const NODE = pathParam("node", "The node's name or id");
@@ -107,6 +108,8 @@ export const catalogRoutes: readonly Route[] = [
         node: { ...input.registration.node, datacenter: datacenter || context.config.datacenter },
       };
       const options = { datacenter, token: input.token || call.token };
+      if (registration.service?.ports !== undefined)
+        await requireUpgradedServers(call, context, "Ports");
       await context.backend.call("Catalog.Register", { registration, options });
       return addLiveAgentWarning(TRUE_RESPONSE, context, [registration.node.node], options);
     },

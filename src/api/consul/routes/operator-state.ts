@@ -1,11 +1,18 @@
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import type { OperatorHealth } from "../../../model/index.ts";
-import { READ_PARAMETERS, readOptions, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { jsonResponse } from "../route-response.ts";
+import type { CatalogUsage, OperatorHealth } from "../../../model/index.ts";
+import type { Call } from "../call.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  writeOptions,
+} from "../reads.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import { jsonResponse, metaHeaders, type RouteResponse } from "../route-response.ts";
 
-/** Routes that upgrade automation uses to restart servers one at a time. */
+/** The operator routes that Consul added after 1.8.7. */
 export const operatorStateRoutes: readonly Route[] = [
   {
     method: "GET",
@@ -19,6 +26,15 @@ export const operatorStateRoutes: readonly Route[] = [
       const health = await context.backend.call("Operator.AutopilotHealth", { options });
       return jsonResponse(writeJson(toAutopilotState(health)));
     },
+  },
+  {
+    method: "GET",
+    path: "/v1/operator/usage",
+    description: "Count the nodes, services and service instances",
+    parameters: [queryParam("global", "presence", "Include all datacenters"), ...READ_PARAMETERS],
+    body: NO_BODY,
+    responses: { 200: "The counts by datacenter" },
+    handle: readUsage,
   },
   {
     method: "POST",
@@ -40,6 +56,34 @@ export const operatorStateRoutes: readonly Route[] = [
     },
   },
 ];
+
+async function readUsage(call: Call, context: RouteContext): Promise<RouteResponse> {
+  const options = readOptions(call, context);
+  const local = context.config.datacenter;
+  const target = options.datacenter || local;
+  const { value, meta } = await readBackend(call, context, "Operator.Usage", { options });
+  const usage = new Map([[target, toUsage(value)]]);
+  const datacenters = call.query.has("global")
+    ? await context.backend.call("Catalog.Datacenters", {})
+    : [];
+  for (const name of datacenters.filter((each) => each !== target)) {
+    const other = await readBackend(call, context, "Operator.Usage", {
+      options: { ...options, datacenter: name === local ? "" : name, minIndex: 0 },
+    });
+    usage.set(name, toUsage(other.value));
+  }
+  return jsonResponse(writeJson({ Usage: Object.fromEntries(usage) }), metaHeaders(meta));
+}
+
+function toUsage(usage: CatalogUsage): JsonObject {
+  return {
+    Nodes: usage.nodes,
+    Services: usage.services,
+    ServiceInstances: usage.instances,
+    ConnectServiceInstances: usage.meshInstances,
+    BillableServiceInstances: usage.plainInstances,
+  };
+}
 
 function toAutopilotState({ healthy, failureTolerance, servers }: OperatorHealth): JsonObject {
   return {

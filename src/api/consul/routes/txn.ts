@@ -7,6 +7,7 @@ import { addLiveAgentWarning } from "../live-agent.ts";
 import { READ_PARAMETERS, readBackend, readOptions, writeOptions } from "../reads.ts";
 import type { Route, RouteContext } from "../route.ts";
 import { jsonResponse, metaHeaders } from "../route-response.ts";
+import { requireUpgradedServers } from "../upgrade.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
 const MAX_OPS = 128;
@@ -43,6 +44,8 @@ export const txnRoutes: readonly Route[] = [
           `Transaction contains too many operations (${request.given} > ${MAX_OPS})`,
         );
       for (const op of request.ops) rejectLargeValue(op, context);
+      const feature = request.ops.map(getNewerFeature).find((name) => name !== undefined);
+      if (feature !== undefined) await requireUpgradedServers(call, context, feature);
       if (request.writes) {
         const options = writeOptions(call, context);
         const { results, errors } = await context.backend.call("Txn.Apply", {
@@ -72,6 +75,12 @@ export const txnRoutes: readonly Route[] = [
     },
   },
 ];
+
+/** Returns the name of the feature in an operation that older servers lack, if there is one. */
+function getNewerFeature(op: TxnOp): string | undefined {
+  if (op.kind === "kv" && op.op.verb === "get-or-empty") return op.op.verb;
+  return op.kind === "service" && op.service.ports !== undefined ? "Ports" : undefined;
+}
 
 /** Returns the names of the nodes that the operations write to. */
 function writtenNodes(ops: readonly TxnOp[]): ReadonlySet<string> {

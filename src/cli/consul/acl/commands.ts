@@ -101,7 +101,28 @@ const aclRule: CommandGroup = {
   },
 };
 
-/** The `acl` command group, matching Consul 1.8.7. */
+const aclTemplatedPolicy: CommandGroup = {
+  kind: "group",
+  synopsis: "Shows policy templates",
+  usage: "acl templated-policy <subcommand> [options]",
+  help: "A policy template generates the rules for a common use case, such as registering one service.",
+  commands: {
+    list: leafCommand(
+      "Lists the templates",
+      async () => (await import("./templated-policy.ts")).templatedPolicyList,
+    ),
+    preview: leafCommand(
+      "Prints the policy that a template generates",
+      async () => (await import("./templated-policy.ts")).templatedPolicyPreview,
+    ),
+    read: leafCommand(
+      "Prints a template",
+      async () => (await import("./templated-policy.ts")).templatedPolicyRead,
+    ),
+  },
+};
+
+/** The `acl` command group. */
 export const aclCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages access control",
@@ -120,6 +141,7 @@ export const aclCommandGroup: CommandGroup = {
       "Sets one of an agent's ACL tokens",
       async () => (await import("./misc-commands.ts")).setAgentTokenCommand,
     ),
+    "templated-policy": aclTemplatedPolicy,
     token: aclToken,
     "translate-rules": leafCommand(
       "Translates legacy rules to the current syntax",

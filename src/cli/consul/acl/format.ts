@@ -9,9 +9,15 @@ import {
 import type { Terminal } from "../../command.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
 
+export const FORMAT_FLAG: FlagSpec = {
+  name: "format",
+  kind: "string",
+  help: "Output format: pretty (default) or json.",
+};
+
 /** Flags that control the output format of ACL resources. */
 export const OUTPUT_FLAGS: readonly FlagSpec[] = [
-  { name: "format", kind: "string", help: "Output format: pretty (default) or json." },
+  FORMAT_FLAG,
   { name: "meta", kind: "bool", help: "Also prints the content hash and Raft indexes." },
 ];
 

@@ -9,6 +9,12 @@ const repeatableFlag = (name: string, help: string): FlagSpec => ({
   help: `${help} May be specified multiple times.`,
 });
 
+export const VARIABLE_FLAG: FlagSpec = {
+  name: "var",
+  kind: "string",
+  help: "Variable of the policy template, as name:VALUE.",
+};
+
 /** Flags that attach policies and identities to a role or token. */
 export const GRANT_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("policy-id", "ID of a policy to grant."),
@@ -23,48 +29,60 @@ export const GRANT_FLAGS: readonly FlagSpec[] = [
     kind: "string",
     help: "Policy template to grant, such as builtin/service.",
   },
-  { name: "var", kind: "string", help: "Variable of the policy template, as name:VALUE." },
+  VARIABLE_FLAG,
 ];
 export const ROLE_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("role-id", "ID of a role to grant."),
   repeatableFlag("role-name", "Name of a role to grant."),
 ];
 
-/** Builds the policy, role and identity fields of a request body from flags. */
-export function buildGrants(flags: Flags): JsonObject {
+/**
+ * Builds the policy, role and identity fields of a request body from the flags whose names start
+ * with `prefix`.
+ */
+export function buildGrants(flags: Flags, prefix = ""): JsonObject {
+  const template = `${prefix}templated-policy`;
+  // A stray -var yields a policy without a template, which the agent rejects.
+  const hasStrayVariable =
+    prefix === "" && flags.has("var") && !flags.has("append-templated-policy");
   const links = (kind: string): JsonObject[] => [
-    ...flags.strings(`${kind}-id`).map((id) => ({ ID: id })),
-    ...flags.strings(`${kind}-name`).map((name) => ({ Name: name })),
+    ...flags.strings(`${prefix}${kind}-id`).map((id) => ({ ID: id })),
+    ...flags.strings(`${prefix}${kind}-name`).map((name) => ({ Name: name })),
   ];
   return {
     Policies: links("policy"),
     Roles: links("role"),
-    ServiceIdentities: flags.strings("service-identity").map((text) => {
+    ServiceIdentities: flags.strings(`${prefix}service-identity`).map((text) => {
       const [name = "", datacenters = ""] = text.split(":");
       return { ServiceName: name, Datacenters: datacenters === "" ? [] : datacenters.split(",") };
     }),
-    NodeIdentities: flags.strings("node-identity").map((text) => {
+    NodeIdentities: flags.strings(`${prefix}node-identity`).map((text) => {
       const [name = "", datacenters = ""] = text.split(":");
       return { NodeName: name, Datacenter: datacenters };
     }),
     // Older agents reject the field, even if it is empty.
-    ...(flags.has("templated-policy") || flags.has("var")
-      ? { TemplatedPolicies: [buildTemplatedPolicy(flags)] }
+    ...(flags.has(template) || hasStrayVariable
+      ? {
+          TemplatedPolicies: [
+            {
+              TemplateName: flags.string(template),
+              TemplateVariables: parseTemplateVariables(flags),
+            },
+          ],
+        }
       : {}),
   };
 }
 
-function buildTemplatedPolicy(flags: Flags): JsonObject {
+/** Parses `-var`. Throws `bad-request`. */
+export function parseTemplateVariables(flags: Flags): JsonObject {
   const variable = flags.string("var");
   if (variable !== "" && !/^name:/i.test(variable))
     throw new KvorumError(
       "bad-request",
       `Invalid -var ${JSON.stringify(variable)}: use name:VALUE`,
     );
-  return {
-    TemplateName: flags.string("templated-policy"),
-    TemplateVariables: { Name: variable.slice("name:".length) },
-  };
+  return { Name: variable.slice("name:".length) };
 }
 
 /** Returns the templated policies of a token or role, as fields of an update that preserves them. */

@@ -153,7 +153,12 @@ async function readAclResource(
   { flags, terminal }: AclOutputContext,
 ): Promise<number> {
   try {
-    const row = await client.json("GET", path);
+    let row = await client.json("GET", path);
+    // The route for the caller's own token cannot expand it, so read it again by its ID.
+    if (flags.bool("expanded") && isJsonObject(row)) {
+      const itemPath = `${kind.itemPath}/${toDisplayText(row[kind.key])}`;
+      row = await client.json("GET", itemPath, { query: { expanded: "true" } });
+    }
     if (isJsonObject(row)) printAclResource(row, kind.layout, { flags, terminal });
     return 0;
   } catch (error) {

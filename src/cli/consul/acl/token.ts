@@ -1,9 +1,9 @@
 import { parseJsonTime } from "../../../lib/platform/index.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
-import type { FlagSpec } from "../../flags.ts";
+import type { FlagSpec, Flags } from "../../flags.ts";
 import { readSecretArgument } from "../../input.ts";
 import {
   type AclFieldLine,
@@ -14,6 +14,7 @@ import {
   printAclResource,
   printJson,
   toDisplayText,
+  toObjectList,
 } from "./format.ts";
 import {
   areGrantsEmpty,
@@ -21,6 +22,7 @@ import {
   GRANT_FLAGS,
   getTemplatedPolicies,
   ROLE_FLAGS,
+  VARIABLE_FLAG,
 } from "./grants.ts";
 import {
   ACL_API_FLAGS,
@@ -38,6 +40,11 @@ function formatGoTimestamp(text: string): string {
   return Number.isNaN(parseJsonTime(text))
     ? text
     : text.replace("T", " ").replace("Z", " +0000 UTC");
+}
+
+function formatPolicyRules({ Name, Rules }: JsonObject): readonly string[] {
+  const rules = toDisplayText(Rules).trim().split("\n");
+  return [`${toDisplayText(Name)}:`, ...rules.map((line) => `   ${line}`)];
 }
 
 export const TOKEN_RESOURCE_KIND: AclResourceKind = {
@@ -68,6 +75,7 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
         ...(listed ? [["Legacy", String(row["Legacy"] === true)] as const] : []),
         ...formatMetaLines(row, meta),
         ...formatGrantLines(row),
+        ["Expanded Policies", toObjectList(row["ExpandedPolicies"]).flatMap(formatPolicyRules)],
         ...(listed ? [] : optionalLine("Rules", "Rules")),
       ];
     },
@@ -94,7 +102,10 @@ export const tokenList = createAclListCommand(TOKEN_RESOURCE_KIND, (rows, output
 });
 export const tokenRead = createAclReadCommand(
   TOKEN_RESOURCE_KIND,
-  [{ name: "self", kind: "bool", help: "Prints the token used for the request." }],
+  [
+    { name: "self", kind: "bool", help: "Prints the token used for the request." },
+    { name: "expanded", kind: "bool", help: "Also prints the rules of all the token's policies." },
+  ],
   (flags) => (flags.bool("self") ? "/v1/acl/token/self" : undefined),
 );
 export const tokenDelete = createAclDeleteCommand(TOKEN_RESOURCE_KIND);
@@ -166,13 +177,42 @@ const MERGE_FLAGS = {
   TemplatedPolicies: "merge-templated-policies",
 } as const;
 
+const APPEND_PREFIX = "append-";
+const APPEND_FLAGS = [...GRANT_FLAGS, ...ROLE_FLAGS]
+  .filter((flag) => flag !== VARIABLE_FLAG)
+  .map((flag) => ({
+    ...flag,
+    name: `${APPEND_PREFIX}${flag.name}`,
+    help: `Like -${flag.name}, but adds to the token's existing grants.`,
+  }));
+
+/**
+ * Returns the token's new lists of grants. If any -append flag is used, a list for which no
+ * replacement is specified keeps its entries.
+ */
+function buildUpdatedGrants(before: JsonObject, flags: Flags): JsonObject {
+  const specified = buildGrants(flags);
+  const appended = buildGrants(flags, APPEND_PREFIX);
+  const isAppending = !areGrantsEmpty(appended);
+  const lists = Object.entries(MERGE_FLAGS)
+    .filter(([field]) => field in specified || field in appended)
+    .map(([field, mergeFlag]) => {
+      const replacements = toObjectList(specified[field]);
+      const keepsExisting = flags.bool(mergeFlag) || (isAppending && replacements.length === 0);
+      const existing = keepsExisting ? toObjectList(before[field]) : [];
+      return [field, [...existing, ...replacements, ...toObjectList(appended[field])]];
+    });
+  return Object.fromEntries(lists);
+}
+
 export const tokenUpdate: Command = {
   usage: "acl token update -id ID [options]",
-  help: "Updates a token. Its policies, roles and identities are replaced with the specified ones unless a -merge flag is set.\n\n    $ kvorum acl token update -id 2ca6a8ee -merge-policies -policy-name readers",
+  help: "Updates a token. Its policies, roles and identities are replaced with the specified ones unless a -merge or -append flag is set.\n\n    $ kvorum acl token update -id 2ca6a8ee -merge-policies -policy-name readers",
   api: ACL_API_FLAGS,
   flags: [
     ...TOKEN_FLAGS,
     ...createIdFlags(TOKEN_RESOURCE_KIND),
+    ...APPEND_FLAGS,
     ...Object.values(MERGE_FLAGS).map(
       (name): FlagSpec => ({
         name,
@@ -188,23 +228,11 @@ export const tokenUpdate: Command = {
       const path = `${TOKEN_RESOURCE_KIND.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) ? current : {};
-      const grants = Object.entries(buildGrants(flags)).map(([name, added]) => {
-        const existing = flags.bool(MERGE_FLAGS[name as keyof typeof MERGE_FLAGS])
-          ? before[name]
-          : undefined;
-        return [
-          name,
-          [
-            ...(existing !== undefined && isJsonArray(existing) ? existing : []),
-            ...(added as readonly JsonObject[]),
-          ],
-        ];
-      });
       const body = {
         Description: flags.string("description", toDisplayText(before["Description"])),
         Local: before["Local"] ?? false,
         ...getTemplatedPolicies(before),
-        ...Object.fromEntries(grants),
+        ...buildUpdatedGrants(before, flags),
       };
       return writeAclResource(client, TOKEN_RESOURCE_KIND, { path, body }, { flags, terminal });
     });

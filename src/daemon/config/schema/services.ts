@@ -77,6 +77,9 @@ export const SERVICE_SCHEMA: KeySchema = createKeySchema(
     tagged_addresses: mapKind(
       objectKind(() => createKeySchema({ string: "address", int: "port" })),
     ),
+    ports: listKind(
+      objectKind(() => createKeySchema({ string: "name", int: "port", bool: "default" })),
+    ),
     weights: objectKind(() => createKeySchema({ int: "passing warning" })),
     proxy,
     connect: objectKind(() => createKeySchema({ bool: "native" }, { sidecar_service: service })),

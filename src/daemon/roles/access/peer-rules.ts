@@ -77,6 +77,7 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Internal.Nodes": open,
   "Internal.Node": open,
   "Internal.Services": open,
+  "Operator.Usage": open,
   "Coordinate.Update": open,
   "Coordinate.ListNodes": open,
   "Coordinate.Node": open,

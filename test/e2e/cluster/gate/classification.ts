@@ -20,7 +20,7 @@ const ROUTES = {
     GET,PUT,DELETE,OPTIONS,* /v1/query/*query; GET /v1/status/leader; GET /v1/status/peers;
     GET /v1/operator/raft/configuration; GET /v1/operator/kvorum/raft;
     GET /v1/operator/autopilot/configuration; GET /v1/operator/autopilot/health;
-    GET /v1/operator/autopilot/state;
+    GET /v1/operator/autopilot/state; GET /v1/operator/usage; GET /v1/agent/version;
     GET /v1/agent/self; GET /v1/agent/members; GET /v1/agent/suspicions; GET /v1/agent/metrics;
     GET /v1/agent/host; GET /v1/agent/services; GET /v1/agent/service/*id;
     PUT /v1/agent/service/deregister/*id; PUT /v1/agent/service/maintenance/*id;
@@ -85,7 +85,7 @@ const METHODS = {
     Acl.Replication; Acl.Login; Acl.Logout; Swarm.Authorities; Swarm.Restricted; Status.Leader;
     ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion;
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
-    Operator.AutopilotGetConfig; Operator.AutopilotHealth;
+    Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
     Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close;
   `,
   admin: `

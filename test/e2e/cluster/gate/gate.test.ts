@@ -117,9 +117,9 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
         const response = shown(await call(method));
         // A response counts as filtered only if a management token gets more data for the same
         // request.
+        const dataLength = response.replace(", filteredByAcls: true", "").length;
         const isFiltered =
-          RPC_METHODS[method].looks &&
-          shown(await call(method, {}, MASTER)).length > response.length;
+          RPC_METHODS[method].looks && shown(await call(method, {}, MASTER)).length > dataLength;
         const isGuarded =
           isFiltered || response.includes("Permission denied") || OPEN_METHODS.has(method);
         if (response.includes(MARK) || !isGuarded)

@@ -1,48 +1,14 @@
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import type { AddressInfo, Server } from "node:net";
-import { after, before, describe, it } from "node:test";
+import { describe, it } from "node:test";
+import { SignJWT } from "jose";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
-import { runCli } from "../../../../src/cli/main.ts";
-import { type Agent, loadConfig, startAgent } from "../../../../src/index.ts";
 import { until } from "../../../support/until.ts";
-
-const ROOT = "11111111-2222-3333-4444-555555555555";
-let agent: Agent;
-
-async function send(request: string, body?: unknown, token = ROOT) {
-  const [method = "", path = ""] = request.split(" ");
-  const response = await fetch(`http://${agent.httpAddress}/v1/${path}`, {
-    method,
-    headers: { "X-Consul-Token": token },
-    body: body === undefined ? null : JSON.stringify(body),
-  });
-  return { status: response.status, text: await response.text(), headers: response.headers };
-}
-
-async function json(request: string, body?: unknown, token = ROOT) {
-  const { status, text } = await send(request, body, token);
-  assert.equal(status, 200, `${request}: ${text}`);
-  return JSON.parse(text || "null");
-}
-
-/** Runs a command against the agent, asserts that it succeeds and returns its output. */
-async function kvorum(command: string, input = ""): Promise<string> {
-  const lines: string[] = [];
-  const print = (line: string | Uint8Array) => void lines.push(String(line));
-  const code = await runCli(command.split(" "), {
-    env: { CONSUL_HTTP_ADDR: agent.httpAddress, CONSUL_HTTP_TOKEN: ROOT },
-    write: print,
-    print,
-    error: print,
-    input: async () => Buffer.from(input),
-    onInterrupt: () => ({ [Symbol.dispose]: () => undefined }),
-  });
-  assert.equal(code, 0, lines.join("\n"));
-  return lines.join("\n");
-}
+import { agent, json, kvorum, ROOT, send, useAclAgent } from "./acl-agent.ts";
 
 async function listen(server: Server): Promise<string> {
   await once(server.listen(0, "127.0.0.1").unref(), "listening");
@@ -55,15 +21,7 @@ const createServiceToken = (Name: string) =>
   });
 
 describe("the API of current Consul", () => {
-  before(async () => {
-    const settings = { acl: { enabled: true, default_policy: "deny", tokens: { agent: ROOT } } };
-    agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
-    await until(
-      "ACLs are bootstrapped",
-      async () => (await send("PUT acl/bootstrap", { BootstrapSecret: ROOT })).status === 200,
-    );
-  });
-  after(() => agent[Symbol.asyncDispose]());
+  useAclAgent();
 
   it("grants the permissions of a templated policy and no others", async () => {
     const { SecretID } = await createServiceToken("web");
@@ -127,34 +85,13 @@ describe("the API of current Consul", () => {
     }
   });
 
-  it("accepts unsupported fields when empty and rejects them by name when set", async () => {
-    const fields = {
-      Service: ["Namespace", "Partition", "PeerName", "Locality", "Ports"],
-      Check: ["Namespace", "Partition", "PeerName", "ExposedPort"],
-    };
-    const base = { Service: { Service: "db" }, Check: { Name: "c" } };
-    for (const part of ["Service", "Check"] as const) {
-      for (const field of fields[part]) {
-        const build = (value: unknown) => ({
-          Node: "e",
-          Address: "127.0.0.9",
-          [part]: { ...base[part], [field]: value },
-        });
-        await json("PUT catalog/register", build(0));
-        assert.match(
-          (await send("PUT catalog/register", build(1))).text,
-          RegExp(`${field}.* (is not supported|Enterprise)`),
-        );
-      }
-    }
-  });
-
   it("reports the leader in the autopilot state", async () => {
     const state = await until("autopilot knows the leader", async () => {
       const current = await json("GET operator/autopilot/state");
       return current.Leader === agent.id && current;
     });
     assert.equal(state.Servers[agent.id].Status, "leader");
+    assert.match(await kvorum("operator autopilot state"), /Status: +leader/);
     assert.equal((await send("POST operator/raft/transfer-leader", undefined, "")).status, 403);
   });
 
@@ -172,7 +109,15 @@ describe("the API of current Consul", () => {
       ({ method, path }) => method === "GET" && /^\/v1\/(?!engine)/.test(path),
     );
     for (const { path, parameters } of reads) {
-      for (const name of ["ns", "partition", "peer", "sameness-group", "filter", "node-meta"]) {
+      for (const name of [
+        "ns",
+        "partition",
+        "peer",
+        "sameness-group",
+        "filter",
+        "node-meta",
+        "merge-central-config",
+      ]) {
         if (parameters.some((parameter) => parameter.name === name)) continue;
         const { status, text } = await send(`GET ${path.slice(4).replace("*", "")}?${name}=x`);
         assert.deepEqual([path, status, text.includes(`"${name}"`)], [path, 400, true]);
@@ -188,6 +133,184 @@ describe("the API of current Consul", () => {
     await json(`DELETE acl/token/${AccessorID}`);
     await json("PUT agent/service/deregister/job");
     await until("the service is gone", async () => (await count()) === 0);
+  });
+
+  it("updates a check whose token was deleted", async () => {
+    const { SecretID, AccessorID } = await createServiceToken("batch");
+    const hasStatus = async (status: string) =>
+      (await json("GET health/checks/batch"))[0]?.Status === status;
+    const Check = { TTL: "1h", Status: "passing" };
+    await json("PUT agent/service/register", { Name: "batch", Check }, SecretID);
+    await until("the check passes", () => hasStatus("passing"));
+    await json(`DELETE acl/token/${AccessorID}`);
+    await json("PUT agent/check/fail/service:batch");
+    await until("the check fails", () => hasStatus("critical"));
+  });
+
+  it("expands a token's roles, policies and identities", async () => {
+    await json("PUT acl/policy", { Name: "keys", Rules: 'key "k" { policy = "read" }' });
+    await json("PUT acl/role", { Name: "reader", Policies: [{ Name: "keys" }] });
+    const { AccessorID } = await json("PUT acl/token", {
+      Roles: [{ Name: "reader" }],
+      ServiceIdentities: [{ ServiceName: "api" }],
+    });
+    const token = await json(`GET acl/token/${AccessorID}?expanded=true`);
+    const [stored, synthetic] = token.ExpandedPolicies;
+    assert.deepEqual(
+      [token.AccessorID, token.ExpandedRoles[0].Name, stored.Name, token.AgentACLDefaultPolicy],
+      [AccessorID, "reader", "keys", "deny"],
+    );
+    assert.match(synthetic.Rules, /service "api"/);
+    assert.match(await kvorum(`acl token read -accessor-id ${AccessorID} -expanded`), /key "k"/);
+  });
+
+  it("keeps a token's other grants when the command line appends one", async () => {
+    const { AccessorID } = await json("PUT acl/token", {
+      ServiceIdentities: [{ ServiceName: "a" }],
+      NodeIdentities: [{ NodeName: "n", Datacenter: "dc1" }],
+    });
+    const flags = "-append-service-identity b -append-templated-policy builtin/node -var name:m";
+    const output = await kvorum(`acl token update -accessor-id ${AccessorID} ${flags}`);
+    assert.match(
+      output,
+      /a \(Datacenters.*b \(Datacenters.*n \(Datacenter.*builtin\/node \(Name: m\)/s,
+    );
+  });
+
+  it("shows policy templates on the command line", async () => {
+    assert.match(await kvorum("acl templated-policy list"), /^builtin\/dns$/m);
+    assert.match(await kvorum("acl templated-policy read -name builtin/node"), /required/);
+    assert.match(
+      await kvorum("acl templated-policy preview -name builtin/node -var name:n1"),
+      /node "n1"/,
+    );
+  });
+
+  it("binds policies and templated policies at login", async () => {
+    const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+    await json("PUT acl/auth-method", {
+      Name: "ci",
+      Type: "jwt",
+      Config: {
+        JWTValidationPubKeys: [publicKey.export({ type: "spki", format: "pem" })],
+        ClaimMappings: { sub: "job" },
+      },
+    });
+    await json("PUT acl/policy", { Name: "build", Rules: 'key "out" { policy = "write" }' });
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is Consul's interpolation syntax
+    const job = "${value.job}";
+    for (const rule of [
+      { BindType: "policy", BindName: job },
+      { BindType: "templated-policy", BindName: "builtin/service", BindVars: { Name: job } },
+    ])
+      await json("PUT acl/binding-rule", { AuthMethod: "ci", ...rule });
+    const BearerToken = await new SignJWT({ sub: "build" })
+      .setProtectedHeader({ alg: "ES256" })
+      .setIssuedAt()
+      .setExpirationTime("1h")
+      .sign(privateKey);
+    const { SecretID } = await json("POST acl/login", { AuthMethod: "ci", BearerToken }, "");
+    await json("PUT kv/out", 1, SecretID);
+    await json("PUT agent/service/register", { Name: "build" }, SecretID);
+    assert.equal((await send("PUT kv/other", 1, SecretID)).status, 403);
+  });
+
+  it("marks results that ACLs filtered, except for anonymous callers", async () => {
+    await json("PUT kv/hidden/a", 1);
+    await json("PUT agent/service/register", { Name: "hidden" });
+    await until(
+      "the service is in the catalog",
+      async () => (await json("GET catalog/service/hidden")).length > 0,
+    );
+    const { SecretID } = await json("PUT acl/token", {});
+    for (const path of [
+      "kv/hidden?recurse",
+      "catalog/services?stale",
+      "health/service/hidden?cached",
+      "catalog/nodes?filter=Node==absent",
+      "agent/services",
+      "agent/members",
+    ]) {
+      const marks: (string | null)[] = [];
+      for (const token of [SecretID, "", ROOT]) {
+        const { headers } = await send(`GET ${path}`, undefined, token);
+        assert.equal(headers.get("X-Consul-Default-ACL-Policy"), "deny");
+        marks.push(headers.get("X-Consul-Results-Filtered-By-ACLs"));
+      }
+      assert.deepEqual([path, ...marks], [path, "true", null, null]);
+    }
+    const { headers } = await send("GET catalog/nodes");
+    assert.equal(headers.get("X-Consul-Query-Backend"), "blocking-query");
+  });
+
+  it("returns an empty entry for a missing key with get-or-empty", async () => {
+    const get = { KV: { Verb: "get-or-empty", Key: "maybe" } };
+    const [{ KV: missing }] = (await json("PUT txn", [get])).Results;
+    assert.deepEqual([missing.Key, missing.Value, missing.ModifyIndex], ["maybe", null, 0]);
+    const set = { KV: { Verb: "set", Key: "maybe", Value: "YQ==" } };
+    assert.equal((await json("PUT txn", [set, get])).Results[1].KV.Value, "YQ==");
+    assert.deepEqual((await json("PUT txn", [get], "")).Results, []);
+  });
+
+  it("registers a service with named ports", async () => {
+    const http = { Name: "http", Port: 80, Default: true };
+    const admin = { Name: "admin", Port: 81, Default: false };
+    const Ports = [http, admin];
+    await json("PUT agent/service/register", { Name: "multi", Ports });
+    assert.deepEqual((await json("GET agent/service/multi")).Ports, Ports);
+    const instance = await until(
+      "the service is in the catalog",
+      async () => (await json("GET catalog/service/multi"))[0],
+    );
+    assert.deepEqual([instance.ServicePort, instance.ServicePorts], [80, Ports]);
+    for (const invalid of [{ Ports: [admin] }, { Ports: [http, http] }, { Ports, Port: 82 }]) {
+      const { status, text } = await send("PUT agent/service/register", { Name: "x", ...invalid });
+      assert.deepEqual([status, /Invalid Ports/.test(text)], [400, true]);
+    }
+  });
+
+  it("counts the whole catalog for a token with only operator:read", async () => {
+    await json("PUT acl/policy", { Name: "operator", Rules: 'operator = "read"' });
+    const { SecretID } = await json("PUT acl/token", { Policies: [{ Name: "operator" }] });
+    const read = async () =>
+      (await json("GET operator/usage?global", undefined, SecretID)).Usage.dc1;
+    await json("PUT catalog/register", {
+      Node: "u",
+      Address: "127.0.0.9",
+      Service: { Service: "u", Connect: { Native: true } },
+    });
+    const usage = await read();
+    assert.equal(usage.ConnectServiceInstances["connect-native"], 1);
+    assert.equal(usage.Nodes, (await json("GET catalog/nodes")).length);
+    assert.equal((await send("GET operator/usage", undefined, "")).status, 403);
+    assert.match(
+      await kvorum("operator usage instances -all-datacenters"),
+      /dc1 +connect-native +1/,
+    );
+  });
+
+  it("reports the version and the metrics of current Consul", async () => {
+    assert.equal((await json("GET agent/version")).HumanVersion, "1.8.7");
+    await json("PUT kv/counted", 1);
+    const { text } = await send("GET agent/metrics?format=prometheus");
+    for (const series of [
+      /^consul_version\{.*1\.8\.7.*\} 1$/m,
+      /^consul_state_kv_entries\{datacenter="dc1"\} [1-9]/m,
+      /^consul_members_servers\{datacenter="dc1"\} 1$/m,
+      /^consul_api_http_count\{method="PUT",path="v1_kv_"\} [1-9]/m,
+    ])
+      assert.match(text, series);
+  });
+
+  it("imports keys under a prefix", async () => {
+    await kvorum("kv import -prefix copy/ -", '[{"key":"a/b","value":"MQ=="}]');
+    assert.equal(await json("GET kv/copy/a/b?raw"), 1);
+  });
+
+  it("filters a watch", async () => {
+    await json("PUT catalog/register", { Node: "watched", Address: "127.0.0.9" });
+    const [node, ...others] = JSON.parse(await kvorum("watch -type nodes -filter Node==watched"));
+    assert.deepEqual([node.Node, others], ["watched", []]);
   });
 
   it("runs the newer check kinds and options", async () => {

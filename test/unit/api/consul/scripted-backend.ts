@@ -149,6 +149,10 @@ const DEFAULTS: Required<Script> = {
     meta: META,
   }),
   "Internal.Node": () => ({ value: { node: NODE, services: [SERVICE], checks: [] }, meta: META }),
+  "Operator.Usage": () => ({
+    value: { nodes: 0, services: 0, instances: 0, plainInstances: 0, meshInstances: {} },
+    meta: META,
+  }),
   "Internal.Services": () => ({
     value: [{ node: NODE, service: SERVICE, checks: [] }],
     meta: META,

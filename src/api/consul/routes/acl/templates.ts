@@ -9,7 +9,7 @@ import {
   requiresNameVariable,
   withDenialDetail,
 } from "../../../../model/acl/index.ts";
-import { decodeTemplateVariable } from "../../../../model/index.ts";
+import { decodeTemplateVariable, type TemplatedPolicy } from "../../../../model/index.ts";
 import { jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest } from "../../errors.ts";
@@ -101,15 +101,21 @@ function previewTemplate(call: Call): JsonObject {
     call.body.length === 0
       ? ""
       : decodeAclBody(call, decodeTemplateVariable, "Failed to decode request body: ");
-  const policy = { templateName: call.name, name };
+  const policy = { templateName: call.name, name, datacenters: [] };
   const error = getTemplatedPolicyError(policy);
   if (error !== undefined) throw badRequest(error);
+  return describeSyntheticPolicy(policy);
+}
+
+/** Returns the policy that a template generates. Its ID is derived from the rules. */
+export function describeSyntheticPolicy(policy: TemplatedPolicy): JsonObject {
   const rules = renderTemplatedPolicy(policy);
   const id = createHash("sha256").update(rules).digest("hex").slice(0, 32);
   return {
     ID: id,
     Name: `synthetic-policy-${id}`,
-    Description: `synthetic policy generated from templated policy: ${call.name}`,
+    Description: `synthetic policy generated from templated policy: ${policy.templateName}`,
     Rules: rules,
+    Datacenters: policy.datacenters.length === 0 ? undefined : policy.datacenters,
   };
 }

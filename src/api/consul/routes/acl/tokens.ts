@@ -9,6 +9,7 @@ import {
 import { jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest, MethodNotAllowedError } from "../../errors.ts";
+import { parseBool } from "../../numbers.ts";
 import {
   READ_PARAMETERS,
   readBackend,
@@ -17,8 +18,10 @@ import {
   withReadErrorHeaders,
   writeOptions,
 } from "../../reads.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import type { RouteResponse } from "../../route-response.ts";
 import { requireUpgradedServers } from "../../upgrade.ts";
+import { writeTokenExpansion } from "./expanded-token.ts";
 import {
   type AclTableCodec,
   aclRoute,
@@ -27,6 +30,7 @@ import {
   createAclWriteRoute,
   decodeAclBody,
   firstRowResponse,
+  getAclRows,
   readAclRow,
   singleRowResponse,
 } from "./shared.ts";
@@ -119,11 +123,16 @@ export const tokenRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/acl/token/*id",
     description: "Read a token",
-    parameters: [ID, ...READ_PARAMETERS],
+    parameters: [
+      ID,
+      queryParam("expanded", "boolean", "Include the token's roles and all of its policies"),
+      ...READ_PARAMETERS,
+    ],
     body: NO_BODY,
     responses: { 200: "The token", 403: "The token does not exist, or permission is denied" },
     handle(call, context) {
       if (isClone(call)) throw new MethodNotAllowedError(call.method, "PUT");
+      if (call.rest !== "" && isExpanded(call)) return readExpandedToken(call, context);
       return readAclRow(
         call,
         context,
@@ -157,4 +166,28 @@ export const tokenRoutes: readonly Route[] = [
 
 function isClone(call: Call): boolean {
   return call.name.endsWith(CLONE);
+}
+
+function isExpanded({ query }: Call): boolean {
+  if (!query.has("expanded")) return false;
+  const value = parseBool(query.get("expanded") || "true");
+  if (typeof value === "string") throw badRequest("Invalid value for ?expanded");
+  return value;
+}
+
+function readExpandedToken(call: Call, context: RouteContext): Promise<RouteResponse> {
+  const options = readOptions(call, context);
+  return withReadErrorHeaders(async () => {
+    const query = { table: "aclTokens", by: "id", of: call.name, options } as const;
+    const { value, meta } = await readBackend(call, context, "Acl.Read", query);
+    const [token] = getAclRows(value, "aclTokens");
+    const expansion = token === undefined ? "" : await writeTokenExpansion(token, call, context);
+    return singleRowResponse(
+      value,
+      meta,
+      (row, encodeContext) => `{${expansion},${writeToken(row, encodeContext).slice(1)}`,
+      "aclTokens",
+      403,
+    );
+  });
 }

@@ -1,0 +1,75 @@
+import { writeJson } from "../../../../lib/util/json.ts";
+import {
+  type AclLink,
+  type AclRows,
+  type AclTokenRow,
+  type Grants,
+  writePolicy,
+  writeRole,
+} from "../../../../model/index.ts";
+import type { Call } from "../../call.ts";
+import { readBackend, readOptions } from "../../reads.ts";
+import type { RouteContext } from "../../route.ts";
+import { type AclRowSerializer, getAclJsonHelpers, getAclRows } from "./shared.ts";
+import { describeSyntheticPolicy } from "./templates.ts";
+
+interface LinkedRow<T extends keyof AclRows> {
+  readonly row: AclRows[T];
+  readonly json: string;
+}
+
+/**
+ * Returns the fields that `?expanded` adds to a token, as JSON without the enclosing braces: its
+ * roles, and every policy that it has directly, through a role or through an identity.
+ */
+export async function writeTokenExpansion(
+  token: AclTokenRow,
+  call: Call,
+  context: RouteContext,
+): Promise<string> {
+  const options = { ...readOptions(call, context), minIndex: 0 };
+  async function readLinked<T extends "aclRoles" | "aclPolicies">(
+    table: T,
+    links: readonly AclLink[],
+    write: AclRowSerializer<T>,
+  ): Promise<LinkedRow<T>[]> {
+    const linked: LinkedRow<T>[] = [];
+    for (const id of new Set(links.map((link) => link.id))) {
+      const query = { table, by: "id", of: id, options } as const;
+      const { value } = await readBackend(call, context, "Acl.Read", query);
+      for (const row of getAclRows(value, table))
+        linked.push({ row, json: write(row, getAclJsonHelpers(value)) });
+    }
+    return linked;
+  }
+
+  const roles = await readLinked("aclRoles", token.roles, writeRole);
+  const grants: readonly Grants[] = [token, ...roles.map(({ row }) => row)];
+  const policyLinks = grants.flatMap(({ policies }) => policies);
+  const stored = await readLinked("aclPolicies", policyLinks, writePolicy);
+  const policies = new Set([...stored.map(({ json }) => json), ...grants.flatMap(writeIdentities)]);
+  const agent = writeJson({
+    AgentACLDefaultPolicy: context.config.aclPolicies?.default,
+    AgentACLDownPolicy: context.config.aclPolicies?.down,
+    ResolvedByAgent: context.config.nodeName,
+  });
+  const expandedRoles = roles.map(({ json }) => json).join(",");
+  return `"ExpandedPolicies":[${[...policies].join(",")}],"ExpandedRoles":[${expandedRoles}],${agent.slice(1, -1)}`;
+}
+
+/** Encodes the policies that identities and templates stand for. */
+function writeIdentities(grants: Grants): readonly string[] {
+  return [
+    ...grants.serviceIdentities.map(({ serviceName, datacenters }) => ({
+      templateName: "builtin/service",
+      name: serviceName,
+      datacenters,
+    })),
+    ...grants.nodeIdentities.map(({ nodeName, datacenter }) => ({
+      templateName: "builtin/node",
+      name: nodeName,
+      datacenters: [datacenter],
+    })),
+    ...(grants.templatedPolicies ?? []),
+  ].map((policy) => writeJson(describeSyntheticPolicy(policy)));
+}

@@ -1,0 +1,94 @@
+import { isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
+import type { Command } from "../../command.ts";
+import { failCommand, withApiClient } from "../../command-helpers.ts";
+import type { FlagSpec } from "../../flags.ts";
+import {
+  type AclResourceLayout,
+  FORMAT_FLAG,
+  isJsonFormat,
+  OUTPUT_FLAGS,
+  printAclResource,
+  printJson,
+  toDisplayText,
+} from "./format.ts";
+import { parseTemplateVariables, VARIABLE_FLAG } from "./grants.ts";
+import { ACL_API_FLAGS } from "./resources.ts";
+
+const NAME_FLAG: FlagSpec = {
+  name: "name",
+  kind: "string",
+  help: "Name of the template, such as builtin/service.",
+};
+const MISSING_NAME = "Must specify the -name parameter";
+
+const TEMPLATE_LAYOUT: AclResourceLayout = {
+  width: 17,
+  lines: (row, { meta }) => [
+    ["Name", toDisplayText(row["TemplateName"])],
+    ["Description", toDisplayText(row["Description"])],
+    ["Input variables", row["Schema"] === "" ? "None" : "name (required)"],
+    ...(meta ? [["Rules", toDisplayText(row["Template"])] as const] : []),
+  ],
+};
+const PREVIEW_LAYOUT: AclResourceLayout = {
+  width: 14,
+  lines: (row) =>
+    ["ID", "Name", "Description", "Rules"].map((field) => [field, toDisplayText(row[field])]),
+};
+
+export const templatedPolicyList: Command = {
+  usage: "acl templated-policy list [options]",
+  help: "Lists the policy templates.",
+  api: ACL_API_FLAGS,
+  flags: [FORMAT_FLAG],
+  run: (flags, terminal) =>
+    withApiClient(
+      { flags, terminal, errorPrefix: "Failed to retrieve the templated policies list" },
+      async (client) => {
+        const response = await client.json("GET", "/v1/acl/templated-policies");
+        const templates: JsonObject = isJsonObject(response) ? response : {};
+        if (isJsonFormat(flags)) printJson(templates, terminal);
+        else for (const name of Object.keys(templates)) terminal.print(name);
+        return 0;
+      },
+    ),
+};
+
+export const templatedPolicyRead: Command = {
+  usage: "acl templated-policy read -name NAME [options]",
+  help: "Prints a policy template. With -meta, also prints its rules.",
+  api: ACL_API_FLAGS,
+  flags: [NAME_FLAG, ...OUTPUT_FLAGS],
+  async run(flags, terminal) {
+    if (flags.string("name") === "") return failCommand(terminal, MISSING_NAME);
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error reading templated policy" },
+      async (client) => {
+        const path = `/v1/acl/templated-policy/name/${encodeURIComponent(flags.string("name"))}`;
+        const row = await client.json("GET", path);
+        if (isJsonObject(row)) printAclResource(row, TEMPLATE_LAYOUT, { flags, terminal });
+        return 0;
+      },
+    );
+  },
+};
+
+export const templatedPolicyPreview: Command = {
+  usage: "acl templated-policy preview -name NAME [options]",
+  help: "Prints the policy that a template generates.\n\n    $ kvorum acl templated-policy preview -name builtin/service -var name:web",
+  api: ACL_API_FLAGS,
+  flags: [NAME_FLAG, VARIABLE_FLAG, FORMAT_FLAG],
+  async run(flags, terminal) {
+    if (flags.string("name") === "") return failCommand(terminal, MISSING_NAME);
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Failed to generate the templated policy preview" },
+      async (client) => {
+        const path = `/v1/acl/templated-policy/preview/${encodeURIComponent(flags.string("name"))}`;
+        const body = writeJson(parseTemplateVariables(flags));
+        const row = await client.json("POST", path, { body });
+        if (isJsonObject(row)) printAclResource(row, PREVIEW_LAYOUT, { flags, terminal });
+        return 0;
+      },
+    );
+  },
+};

@@ -1,0 +1,33 @@
+import type { ServerContext } from "./context.ts";
+
+/**
+ * Registers gauges for the size of the state and of the cluster, under Consul's names. They are
+ * computed when the metrics are read. Dispose of the result to stop updating them.
+ */
+export function registerUsageMetrics(context: ServerContext): Disposable {
+  const { state, members, platform, settings } = context;
+  const countMembers = (server: boolean): number =>
+    members.members().filter((each) => each.status === "alive" && each.server === server).length;
+  const sources: readonly (readonly [name: string, help: string, read: () => number])[] = [
+    ["state.nodes", "Nodes in the catalog", () => state.tables.nodes.rows.size],
+    ["state.services", "Service names in the catalog", () => countServices(context)],
+    ["state.service_instances", "Instances in the catalog", () => state.tables.services.rows.size],
+    ["state.kv_entries", "Keys in the KV store", () => state.tables.kv.rows.size],
+    ["state.config_entries", "Config entries", () => state.tables.objects.rows.configEntries.size],
+    ["members.servers", "Live servers", () => countMembers(true)],
+    ["members.clients", "Live client agents", () => countMembers(false)],
+  ];
+  const labels = { datacenter: settings.datacenter };
+  const gauges = sources.map(([name, help, read]) => ({
+    gauge: platform.metrics.gauge(name, help, labels),
+    read,
+  }));
+  const subscription = platform.metrics.beforeReading?.(() => {
+    for (const { gauge, read } of gauges) gauge.set(read());
+  });
+  return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
+}
+
+function countServices({ state }: ServerContext): number {
+  return Object.keys(state.catalog.services({}).value).length;
+}

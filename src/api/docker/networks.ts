@@ -178,6 +178,9 @@ async function handleSingleNetwork(
     scope === "local" ? undefined : callCluster(context, getCall),
     scope === "swarm" ? undefined : callEngine(context, { ...getCall, query: "" }),
   ]);
+  // The engine network of a removed swarm network remains until the task runner deletes it.
+  if (cluster?.status === 404 && local?.status === 200 && !isLocal(local))
+    return engineApiError(404, `network ${text} not found`);
   const found = getBodyObject(cluster?.status === 200 ? cluster : undefined);
   const isExplicitMatch = scope === "swarm" || found["Id"] === text;
   const [shared] =

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import { type RunningNode, startNode } from "../../../../src/daemon/roles/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -56,7 +57,13 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
       http: { ...base.http, listen: ["127.0.0.1:0"] },
     };
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-    node = scope.use(await startNode({ config, platform, orchestrator: createOrchestrator }));
+    node = scope.use(
+      await startNode({
+        config,
+        platform,
+        orchestrator: (context) => createOrchestrator(context, {}, createEngineAdapter),
+      }),
+    );
     await until(
       "the swarm exists",
       async () => (await call("GET", "engine/swarm", ROOT)).status === 200,

@@ -1,4 +1,7 @@
+import { findCurrentProgram } from "../support/programs.ts";
+import { until } from "../support/until.ts";
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { buildBusyboxArchive, missingForEngine } from "../e2e/docker/daemon.ts";
@@ -7,11 +10,10 @@ import { cannotRun } from "../support/missing.ts";
 import { Network } from "../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../support/processes.ts";
 import { findMissingTool, type RunOptions, runScenario } from "./kubernetes/runner.ts";
-import { readScenario, type Scenario } from "./kubernetes/scenario.ts";
+import { listScenarioNames, readScenario, type Scenario, SUITE_DIRECTORY } from "./kubernetes/scenario.ts";
 
 const missing = missingForEngine() ?? findMissingTool();
-/** The scenarios that need only the API server. */
-const scenarios = ["apply", "companions", "misspelled", "server-apply"].map(readScenario);
+const scenarios = listScenarioNames().map(readScenario);
 
 /** A manager and a worker, each with a Docker engine. */
 describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
@@ -50,6 +52,27 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
     for (const scenario of scenarios) if (!scenario.isExclusive) defineTest(scenario);
   });
   for (const scenario of scenarios) if (scenario.isExclusive) defineTest(scenario);
+
+  it("shows a StatefulSet to the other front ends, and keeps its data through a reboot", async (t) => {
+    const [manager, worker] = hosts;
+    if (manager === undefined || worker === undefined) return cannotRun(t, `${missing} (Kubernetes scenarios)`);
+    const kubeconfig = join(directory, "kubeconfig");
+    writeFileSync(kubeconfig, options.kubeconfig, { mode: 0o600 });
+    const flags = [`--kubeconfig=${kubeconfig}`, `--cache-dir=${directory}/cache`];
+    const kubectl = (...args: string[]) => manager.command(findCurrentProgram("kubectl") ?? "", ...flags, ...args);
+    const kvorum = (...args: string[]) => manager.command("env", `KVORUM_HTTP_ADDR=${manager.address}:8500`, manager.program, ...args);
+    const countStarts = async () => (await kubectl("exec", "db-0", "--", "cat", "/data/starts")).trim().split("\n").length;
+
+    await kubectl("apply", "-f", join(SUITE_DIRECTORY, "files", "pinned-db.yaml"));
+    await until("the pod has started once", async () => (await countStarts()) === 1, 120_000);
+    await until("the catalog lists the set", async () => /^db$/m.test(await kvorum("catalog", "services")));
+    assert.match(await kvorum("why", "db"), /h2/);
+    await assert.rejects(manager.docker("service", "rm", "db"), /StatefulSet.*db/);
+
+    await worker.kill();
+    await worker.start();
+    await until("the pod has started again", async () => (await countStarts()) >= 2, 180_000);
+  });
 });
 
 async function startHost(host: Host, image: string): Promise<void> {

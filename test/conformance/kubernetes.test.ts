@@ -1,16 +1,21 @@
-import { findCurrentProgram } from "../support/programs.ts";
-import { until } from "../support/until.ts";
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { buildBusyboxArchive, missingForEngine } from "../e2e/docker/daemon.ts";
+import { buildBusyboxArchive, engineProgram, missingForEngine } from "../e2e/docker/daemon.ts";
 import { Host } from "../e2e/docker/host.ts";
 import { cannotRun } from "../support/missing.ts";
 import { Network } from "../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../support/processes.ts";
+import { findCurrentProgram } from "../support/programs.ts";
+import { until } from "../support/until.ts";
 import { findMissingTool, type RunOptions, runScenario } from "./kubernetes/runner.ts";
-import { listScenarioNames, readScenario, type Scenario, SUITE_DIRECTORY } from "./kubernetes/scenario.ts";
+import {
+  listScenarioNames,
+  readScenario,
+  type Scenario,
+  SUITE_DIRECTORY,
+} from "./kubernetes/scenario.ts";
 
 const missing = missingForEngine() ?? findMissingTool();
 const scenarios = listScenarioNames().map(readScenario);
@@ -25,8 +30,17 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
   before(async () => {
     if (missing !== undefined) return;
     network = new Network(2);
+    // Without firewall rules, host ports work only through the engine's own proxy.
+    const proxy = `--userland-proxy-path=${join(dirname(engineProgram()), "docker-proxy")}`;
+    const engineCommand = [engineProgram(), "--iptables=false", "--ip6tables=false", proxy];
     hosts = network.hosts.map(
-      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(directory, `${at + 1}`) }),
+      (host, at) =>
+        new Host({
+          ...host,
+          engineCommand,
+          name: `h${at + 1}`,
+          folder: join(directory, `${at + 1}`),
+        }),
     );
     const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
@@ -55,17 +69,23 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
 
   it("shows a StatefulSet to the other front ends, and keeps its data through a reboot", async (t) => {
     const [manager, worker] = hosts;
-    if (manager === undefined || worker === undefined) return cannotRun(t, `${missing} (Kubernetes scenarios)`);
+    if (manager === undefined || worker === undefined)
+      return cannotRun(t, `${missing} (Kubernetes scenarios)`);
     const kubeconfig = join(directory, "kubeconfig");
     writeFileSync(kubeconfig, options.kubeconfig, { mode: 0o600 });
     const flags = [`--kubeconfig=${kubeconfig}`, `--cache-dir=${directory}/cache`];
-    const kubectl = (...args: string[]) => manager.command(findCurrentProgram("kubectl") ?? "", ...flags, ...args);
-    const kvorum = (...args: string[]) => manager.command("env", `KVORUM_HTTP_ADDR=${manager.address}:8500`, manager.program, ...args);
-    const countStarts = async () => (await kubectl("exec", "db-0", "--", "cat", "/data/starts")).trim().split("\n").length;
+    const kubectl = (...args: string[]) =>
+      manager.command(findCurrentProgram("kubectl") ?? "", ...flags, ...args);
+    const kvorum = (...args: string[]) =>
+      manager.command("env", `KVORUM_HTTP_ADDR=${manager.address}:8500`, manager.program, ...args);
+    const countStarts = async () =>
+      (await kubectl("exec", "db-0", "--", "cat", "/data/starts")).trim().split("\n").length;
 
     await kubectl("apply", "-f", join(SUITE_DIRECTORY, "files", "pinned-db.yaml"));
     await until("the pod has started once", async () => (await countStarts()) === 1, 120_000);
-    await until("the catalog lists the set", async () => /^db$/m.test(await kvorum("catalog", "services")));
+    await until("the catalog lists the set", async () =>
+      /^db$/m.test(await kvorum("catalog", "services")),
+    );
     assert.match(await kvorum("why", "db"), /h2/);
     await assert.rejects(manager.docker("service", "rm", "db"), /StatefulSet.*db/);
 
@@ -78,6 +98,11 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
 async function startHost(host: Host, image: string): Promise<void> {
   await host.start();
   await host.engine("import", "-c", 'CMD ["sh"]', "-c", "ENV PATH=/bin", image, "busybox:latest");
+  // An engine normally adds this rule, which lets containers reach other nodes.
+  await host.command(
+    "iptables",
+    ..."-w -t nat -A POSTROUTING -s 172.16.0.0/12 -o eth0 -j MASQUERADE".split(" "),
+  );
   // Keep DNS queries for unknown names from leaving the host.
   await host.command(
     "iptables",

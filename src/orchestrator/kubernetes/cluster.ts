@@ -1,12 +1,10 @@
 import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
-import { type NetworkSpec, newSwarmId } from "../../model/index.ts";
+import { ENDPOINT_NETWORK, type NetworkSpec, newSwarmId } from "../../model/index.ts";
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { newNetwork } from "../control/networks/create.ts";
 import { reconcileNodes } from "./nodes.ts";
 import type { Pass } from "./pass.ts";
 
-/** The overlay network that all pods share. */
-export const POD_NETWORK = "kubernetes";
 const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
 /** The first of these that no network or node uses becomes the pod subnet. */
 const POD_SUBNETS = ["10.244.0.0/16", "10.245.0.0/16", "100.96.0.0/16", "172.30.0.0/16"];
@@ -40,11 +38,11 @@ export function reconcileCluster(pass: Pass): void {
 
 /** Returns the ID of the pod network. If it is missing, creates it and returns `undefined`. */
 export function ensurePodNetwork(pass: Pass): string | undefined {
-  const id = pass.view.idOf("networks", POD_NETWORK);
+  const id = pass.view.idOf("networks", ENDPOINT_NETWORK);
   if (id !== undefined) return id;
   const subnet = POD_SUBNETS.find((candidate) => isSubnetFree(pass, candidate));
   const spec: NetworkSpec = {
-    Name: POD_NETWORK,
+    Name: ENDPOINT_NETWORK,
     Labels: {},
     Driver: "overlay",
     Options: {},

@@ -105,8 +105,8 @@ async function up(count: number, options: Options): Promise<number> {
 }
 
 /**
- * Returns an address already used by another agent, whose cluster the new servers would otherwise
- * join.
+ * Returns the first planned server address at which another agent is already running, if any. The
+ * new servers would join that agent's cluster by mistake.
  */
 async function takenAddress(count: number, { net }: Options): Promise<string | undefined> {
   for (let number = 1; number <= count; number++) {

@@ -30,7 +30,10 @@ if (!packagesMatch() || !buildIsFresh()) {
   prepare();
 }
 
-/** Installs and builds, checking again in case another process has already done so. */
+/**
+ * Installs the packages and builds dist. Checks first that this is still necessary, because another
+ * process may have done it in the meantime.
+ */
 function prepare() {
   if (!packagesMatch()) {
     say("installing packages (npm ci), once");
@@ -116,7 +119,7 @@ function buildIsFresh() {
 function sourcesBelow(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
-    // Include the directory itself, because its mtime reveals deleted files.
+    // Include the directory itself, because its mtime changes when a file in it is deleted.
     if (entry.isDirectory()) return [path, ...sourcesBelow(path)];
     return entry.name.endsWith(".ts") ? [path] : [];
   });

@@ -1,6 +1,6 @@
-// Runs the bundle of the command line with the V8 code cache that the build stores next to it.
-// Node 20 has no compile cache of its own, and without one an agent takes about 40% more CPU time
-// to start. The build copies this file to dist/.
+// Runs the CLI bundle with the V8 code cache that the build stores next to the bundle. Node 20 has
+// no built-in compile cache, and without a cache an agent takes about 40% more CPU time to start.
+// The build copies this file to dist/.
 const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { Script } = require("node:vm");

@@ -9,8 +9,8 @@ import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-// With a global install from git, npm 7 to 11 leaves a link to a directory that it then deletes.
-// Fail with instructions instead.
+// A global install from git is broken in npm 7 to 11: npm creates a link to a directory and then
+// deletes that directory. Detect this case and exit with instructions for a workaround.
 const gitUrl = process.env._PACOTE_NO_PREPARE_?.split("\n").at(-1);
 if (gitUrl && process.env.npm_config_global === "true") {
   process.stderr.write(

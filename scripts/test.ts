@@ -16,7 +16,8 @@ const { values: options, positionals: words } = parseArgs({
   allowPositionals: true,
 });
 const suite = options.e2e ? "e2e" : "unit";
-// One more job than cores, since jobs also wait for timers, disks and other processes.
+// Run one more job than there are cores, because jobs spend some time waiting for timers, disks and
+// other processes.
 const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + 1, 8));
 
 const files = findTestFiles(ROOT).filter(
@@ -48,7 +49,10 @@ async function runJobs(jobs: readonly Job[], limit: number): Promise<JobResult[]
   return finished;
 }
 
-/** Runs each failed file once more, alone. Tests that pass only then are reported as flaky. */
+/**
+ * Reruns each failed job once, with no other jobs running. Tests that pass on the rerun are
+ * reported as flaky.
+ */
 async function retryFailedJobs(): Promise<void> {
   for (const [at, first] of results.entries()) {
     const failures = select([first], "failed");

@@ -17,7 +17,10 @@ const { options } = ts.parseJsonConfigFileContent(
 );
 const compilerOptions = { ...options, isolatedDeclarations: true, declaration: true };
 
-/** TypeScript 6.0 declares a method with a computed name twice here, once as a property. */
+/**
+ * Matches a duplicate declaration. For a method with a computed name, TypeScript 6.0 emits both a
+ * method and a property.
+ */
 const DOUBLE = /^ +(\[Symbol\.\w+\]): \(.*\n(?=[\s\S]*^ +\1\()/gm;
 
 const waiting = [join(source, "index.ts")];

@@ -47,8 +47,8 @@ const CONFIG = {
 };
 
 /**
- * Server settings for `--page` runs: the defaults plus a higher connection limit. `undefined`
- * removes a setting that test clusters add.
+ * Server settings for `--page` runs: the defaults plus a higher connection limit. The `undefined`
+ * values reset the settings that test clusters normally override.
  */
 const PAGE_CONFIG = { limits: CONFIG.limits, performance: undefined, autopilot: undefined };
 

@@ -49,13 +49,13 @@ export async function benchCosts(bench: BenchContext): Promise<void> {
       await fill(leader, "list", { keys: LISTED, valueBytes: VALUE_BYTES });
       for (let at = 0; at < INSTANCES; at++) await register(leader, at);
     }
-    // The page takes the KV workloads from the `keys` section.
+    // In `--page` runs, skip the KV workloads, because the `keys` section already measures them.
     for (const work of bench.page ? [HEALTH] : WORKLOADS) {
       await alternate(bench.rounds + 1, standings, async (standing, round) => {
         const { perSecond, cost, errors } = await measure(bench, standing, work);
         if (errors > 0)
           throw new Error(`${standing.name}: ${work.name}: ${errors} requests failed`);
-        if (round === 0) return; // to warm up
+        if (round === 0) return; // The first round is only a warm-up.
         const label = `${work.name}, ${work.connections} connection${work.connections === 1 ? "" : "s"}`;
         bench.figures.add(standing.at, label, "per second", "more", perSecond);
         bench.figures.add(standing.at, `${label}: CPU time per request`, "µs", "less", cost);

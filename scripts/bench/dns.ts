@@ -195,7 +195,8 @@ async function overUdp(
   const next = (): Buffer => questions[asked++ % questions.length] ?? Buffer.alloc(0);
   let before = 0;
   const lost = setInterval(() => {
-    // A round stalls only if all in-flight queries are lost.
+    // If no response arrived during this interval, assume that all in-flight queries were lost and
+    // send new ones.
     if (answered === before)
       for (const socket of sockets)
         for (let n = 0; n < IN_FLIGHT; n++) socket.send(next(), PORT, server.address);

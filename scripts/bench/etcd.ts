@@ -21,8 +21,8 @@ interface EtcdServer {
 }
 
 /**
- * A three-server etcd cluster, accessed through its JSON gRPC gateway on the load generator's usual
- * port.
+ * A three-server etcd cluster, accessed through its JSON gRPC gateway. The gateway listens on the
+ * port that the load generator uses for the other programs.
  */
 export class Etcd implements AsyncDisposable {
   readonly #servers: readonly EtcdServer[];

@@ -6,8 +6,8 @@ const FAILOVER_LABEL = "Failover, from killing the leader to the next write";
 
 /** Measures the time from killing the leader of three servers until the next acknowledged write. */
 export async function benchFailover(bench: BenchContext): Promise<void> {
-  // Each round has new clusters. Otherwise it would have to wait until autopilot has removed the
-  // killed server and promoted it again.
+  // Start new clusters for each round. Reusing a cluster would require waiting for autopilot to
+  // remove the killed server and then promote it again.
   for (let round = 0; round < bench.rounds; round++) {
     await withClusters(bench, { servers: 3 }, async (standings) => {
       await sleep(1_500); // Let the clusters reach a steady state.

@@ -29,7 +29,7 @@ export async function benchFlips(bench: BenchContext): Promise<void> {
         const agent = agents[standing.at];
         if (agent === undefined) throw new Error("There is no agent");
         const { lastMs, cost } = await flip(agent, await standing.leader(), round);
-        if (round === 0) return; // to warm up
+        if (round === 0) return; // The first round is only a warm-up.
         bench.figures.add(
           standing.at,
           `check change, notifying ${WATCHERS} watchers on its agent`,

@@ -18,7 +18,10 @@ export interface GrowthDataKind {
   readonly add: (leader: ServerProcess, range: Range) => Promise<unknown>;
   /** Returns the path that reads one item. */
   readonly one: (leader: ServerProcess) => string | Promise<string>;
-  /** Path of the paginated list, ready for another query parameter to be appended. */
+  /**
+   * Path of the paginated list. It ends with a separator so that the caller can append a query
+   * parameter.
+   */
   readonly pages?: string;
 }
 

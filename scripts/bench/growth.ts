@@ -17,8 +17,8 @@ const PAGES = 1_000;
 type Note = (name: string, unit: string, value: number) => void;
 
 /**
- * One section per data type, measuring three Kvorum servers at a typical size and at ten times that
- * size.
+ * Defines one benchmark section per data type. Each section measures three Kvorum servers with a
+ * typical amount of data and with ten times that amount.
  */
 export const GROWTH_SECTIONS = Object.fromEntries(
   KINDS.map((kind) => [`growth-${kind.name}`, (bench: BenchContext) => benchGrowth(bench, kind)]),

@@ -80,7 +80,7 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
         };
         const { perSecond, p99Ms, count, errors } = await bench.loader.run(job);
         if (errors > 0) throw new Error(`${label}: ${errors} requests failed`);
-        if (round === 0) return; // to warm up
+        if (round === 0) return; // The first round is only a warm-up.
         note(store, label, "per second", perSecond);
         if (connections === 64) note(store, `${label}: p99 latency`, "ms", p99Ms);
         note(

@@ -16,7 +16,7 @@ export async function benchLocks(bench: BenchContext): Promise<void> {
       const before = processorMs(standing.cluster.servers);
       const waits = await measureLockWaits(WORKERS, () => locker(api), bench.seconds);
       const used = processorMs(standing.cluster.servers) - before;
-      if (round === 0) return; // to warm up
+      if (round === 0) return; // The first round is only a warm-up.
       const label = `one lock, ${WORKERS} workers`;
       bench.figures.add(
         standing.at,

@@ -104,7 +104,7 @@ export async function benchLostRequests({ figures }: BenchContext): Promise<void
     figures.add(0, `requests during ${name}`, "total", "more", done);
     figures.add(0, `requests lost by ${name}`, "total", "less", failed);
   }
-  // Remove the service, or its processes would outlive the agents.
+  // Remove the service. Otherwise its task processes would keep running after the agents stop.
   await run("service", "rm", "web");
   await until("no task runs", async () => (await running(leader.api)).length === 0);
 }

@@ -5,7 +5,10 @@ import { fill, keyName } from "./fill.ts";
 const VALUE_BYTES = 100;
 const TIMEOUT_MS = 600_000;
 
-/** Restores a snapshot of a million keys, which the peer wrote, into a new server of each program. */
+/**
+ * Takes a Consul snapshot of a million keys and measures how long a new server of each program
+ * takes to restore it.
+ */
 export async function benchMigration(bench: BenchContext): Promise<void> {
   const peers = bench.contestants.filter(({ at }) => at > 0).map((peer) => ({ ...peer, at: 0 }));
   let snapshot: Buffer | undefined;

@@ -3,9 +3,12 @@ import { alternate, type BenchContext } from "./contestants.ts";
 import type { LoadJob } from "./load.ts";
 import { median } from "./results.ts";
 
-/** Short enough that adjacent runs see the same background load. */
+/** Duration of one run. It is short so that consecutive runs see the same background load. */
 const TURN_SECONDS = 0.2;
-/** Warm-up in CPU time, so that JIT compilation finishes even on a busy machine. */
+/**
+ * Warm-up duration. It is measured in CPU time so that JIT compilation finishes even on a busy
+ * machine.
+ */
 const WARM_UP_MS = 2_500;
 
 export interface Variant {
@@ -15,9 +18,9 @@ export interface Variant {
 }
 
 /**
- * Measures the overhead of a feature for one round. The variants alternate in short runs, each
- * compared with the adjacent run of the first variant. Use new servers for each round: identical
- * processes differ by a few percent throughout their lifetime.
+ * Measures the overhead of a feature for one round. The variants take turns in short runs, and each
+ * run is compared with the adjacent run of the first variant. Start new servers for each round,
+ * because one process can be consistently a few percent faster than an identical one.
  */
 export async function measureOverhead(
   { seconds, loader, figures }: BenchContext,

@@ -4,7 +4,7 @@ import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./simulated-agents/
 
 /** Simulated time per step. */
 const STEP_MS = 50;
-/** Maximum event-loop ticks that one planner step needs. */
+/** Maximum number of event-loop ticks that the planner needs to complete one step. */
 const MAX_TICKS = 20;
 
 /**

@@ -12,8 +12,9 @@ const KEYS = { keys: 4_096, valueBytes: 100 };
 const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } };
 
 /**
- * Measures the ACL overhead of a key read by comparing a server without ACLs to one queried with a
- * token of 1,000 policies. A single-policy token isolates the effect of the policy count.
+ * Measures the ACL overhead of a key read. It compares a server without ACLs to a server that is
+ * queried with a token that has 1,000 policies. A token with a single policy is also measured, to
+ * show how much of the overhead depends on the number of policies.
  */
 export async function benchPolicies(bench: BenchContext): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;

@@ -2,7 +2,10 @@ import { connect, type Socket } from "node:net";
 
 const HEAD_END = Buffer.from("\r\n\r\n");
 const CHUNKS_END = Buffer.from("0\r\n\r\n");
-/** The usual spelling of the header. Other spellings take a slower path. */
+/**
+ * The Content-Length header with its usual capitalization. Other capitalizations are parsed by
+ * slower code.
+ */
 const LENGTH = Buffer.from("\r\nContent-Length: ");
 /** Read buffer shared by all connections. Data is processed immediately and never retained. */
 const READ_BUFFER = Buffer.allocUnsafe(64 * 1024);

@@ -20,7 +20,10 @@ export class BenchResults {
     }
   >();
 
-  /** @param contestant 0: ours, 1: the peer, 2: etcd */
+  /**
+   * Records one measured value. `contestant` is 0 for Kvorum, 1 for the Consul-compatible peer and
+   * 2 for etcd.
+   */
   add(
     contestant: number,
     name: string,

@@ -86,8 +86,8 @@ export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[
     return paths;
   }
 
-  // By default only loopback connections reuse ports in TIME_WAIT, and a proxy would spend its time
-  // searching for a free one.
+  // Allow reuse of ports in TIME_WAIT, which by default applies only to loopback connections.
+  // Otherwise the proxies would spend most of their time searching for a free port.
   for (const host of [agent, proxy]) runOn(host, "echo 1 > /proc/sys/net/ipv4/tcp_tw_reuse");
   for (const host of [kernel, bare]) runOn(host, "echo 1 > /proc/sys/net/ipv4/ip_forward");
   runOn(

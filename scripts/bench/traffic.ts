@@ -21,7 +21,10 @@ const CONNECTIONS = 16;
 const BULK_CONNECTIONS = 4;
 const WARM_UP_SECONDS = 6;
 
-/** Measurements taken for each path, with their labels in the ratio rows. */
+/**
+ * The measurements taken for each network path. `what` is the label used in the result rows that
+ * show ratios.
+ */
 const KINDS = [
   { kind: "kept", what: "requests", better: "more" },
   { kind: "fresh", what: "requests on new connections", better: "more" },
@@ -32,10 +35,10 @@ const KINDS = [
 type Measured = Readonly<Record<(typeof KINDS)[number]["kind"], number>>;
 
 /**
- * Compares direct access to a web server with a published port on each data path, HAProxy in TCP
- * mode and plain iptables rules, all on one machine. Reports ratios and proxy CPU time, which is
- * insensitive to background load. Then measures loading 10,000 tasks into a node. Runs for Kvorum
- * only.
+ * Benchmarks access to a web server on one machine. Direct access is the baseline for a published
+ * port (on each data path), HAProxy in TCP mode and plain iptables rules. Reports ratios and the
+ * proxy's CPU time, which is insensitive to background load. Also measures the cost of loading
+ * 10,000 tasks into a node. Runs for Kvorum only.
  */
 export async function benchTraffic(bench: BenchContext): Promise<void> {
   const { figures, rounds } = bench;

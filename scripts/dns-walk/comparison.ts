@@ -12,7 +12,10 @@ export interface Difference {
 const TIMEOUT_MS = 1_500;
 /** Maximum repetitions of a query whose response may be randomized. */
 const ROUNDS = 40;
-/** Responses are cached for one second, and are reshuffled after that. */
+/**
+ * Time to wait for a cached response to expire. The server caches a response for one second and
+ * shuffles its records again after that.
+ */
 const CACHE_EXPIRY_MS = 1_100;
 
 /** The union of all responses to one repeated query. */
@@ -31,8 +34,8 @@ class ResponseSet {
       "counts",
       [heard.answer.length, heard.authority.length, heard.additional.length].join("/"),
     );
-    // Compare sizes only for authoritative responses: Kvorum relays others unchanged, while Consul
-    // re-encodes them.
+    // Compare sizes only for authoritative responses. Non-authoritative responses differ in size,
+    // because Kvorum relays them unchanged while Consul re-encodes them.
     if (heard.head.includes(" aa")) this.#note("bytes", String(heard.bytes));
   }
 
@@ -76,7 +79,8 @@ export class DnsComparison {
   }
 
   /**
-   * Queries both servers, repeating while the sets of responses differ and could still converge.
+   * Sends a query to both servers. Responses may be randomized, so the query is repeated until both
+   * servers have returned the same set of responses or more attempts cannot help.
    */
   async compare(question: string): Promise<void> {
     const [ours, theirs] = [new ResponseSet(), new ResponseSet()];

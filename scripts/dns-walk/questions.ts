@@ -66,8 +66,8 @@ const CODES: Readonly<Record<string, number>> = {
 export interface QueryOptions {
   readonly domains: readonly string[];
   /**
-   * Whether to query `.ingress` names. With its cache enabled, Consul confuses them with plain
-   * service lookups.
+   * Whether to query `.ingress` names. When Consul's DNS cache is enabled, Consul confuses these
+   * queries with plain service lookups.
    */
   readonly ingress: boolean;
 }

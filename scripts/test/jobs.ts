@@ -13,7 +13,10 @@ export interface Job {
 
 const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
 
-/** Loading the source takes seconds, so the unit tests of a module share a process. */
+/**
+ * Maximum number of test files per process. The unit tests of a module share a process because
+ * loading the source takes seconds.
+ */
 const MAX_FILES_PER_JOB = 30;
 
 /** The longest jobs start first, so that none of them runs alone at the end. */

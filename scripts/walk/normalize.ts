@@ -49,7 +49,10 @@ function sortDeep(value: unknown): unknown {
   );
 }
 
-/** The indexes that both servers returned at the same position. */
+/**
+ * The Raft index that each of the two servers returned at the same position in the request
+ * sequence.
+ */
 export interface IndexPair {
   readonly step: number;
   readonly ours: number;

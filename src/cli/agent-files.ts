@@ -43,7 +43,10 @@ export class AgentFiles {
     );
   }
 
-  /** Replaces a file atomically. Logs a failure, because the agent works without these files. */
+  /**
+   * Replaces a file atomically. Errors are logged rather than thrown, because the agent can run
+   * without these files.
+   */
   async #replace(path: string, create: (temporary: string) => Promise<void>): Promise<void> {
     const temporary = `${path}.new`;
     try {

@@ -9,7 +9,8 @@ export function formatBanner(
   { version, compatVersion }: { readonly version: string; readonly compatVersion: string },
 ): string {
   const { ports } = config;
-  // Without TLS settings of its own, a swarm node uses mutual TLS with the cluster's certificate.
+  // A swarm node that has no TLS settings in its configuration uses mutual TLS with the certificate
+  // that the cluster issued.
   const usesSwarmTls =
     identity !== undefined &&
     !config.tls.autoEncrypt &&

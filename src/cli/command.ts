@@ -30,7 +30,10 @@ export interface Command {
   /** HTTP API connection flags, listed in a separate section of the help. */
   readonly api?: readonly FlagSpec[];
   readonly flags?: readonly FlagSpec[];
-  /** Formats an extra line to print after a flag error and the flag list. */
+  /**
+   * Formats an extra line for a flag error. The line is printed after the error message and the
+   * list of valid flags.
+   */
   readonly formatFlagError?: (message: string) => string;
   readonly run: CommandHandler;
 }

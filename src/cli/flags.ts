@@ -16,8 +16,8 @@ export interface FlagSpec {
   /** Placeholder for the value in the help text. */
   readonly value?: string;
   /**
-   * Name under which to store the values instead of the flag's own name, so that several flags can
-   * share one ordered list.
+   * Name under which the parsed values are stored. Defaults to the flag's own name. Several flags
+   * can specify the same name to share one ordered list of values.
    */
   readonly into?: string;
   /**

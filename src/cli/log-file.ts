@@ -83,7 +83,7 @@ export class LogFile {
       if (!this.#failing) this.#options.onError(error);
       this.#failing = true;
     } finally {
-      // Any error has already been reported by the writes.
+      // Ignore errors from closing the file, because any write failure has already been reported.
       await file?.close().catch(() => undefined);
     }
   }

@@ -44,7 +44,10 @@ export function formatGroupHelp({ usage, help, commands }: CommandGroup): string
   return `Usage: kvorum ${usage}\n\n${help.replace(/^(?=.)/gm, "  ")}\n\nSubcommands:\n${formatCommandList(listVisible(commands))}`;
 }
 
-/** Returns a message that suggests the command that `word` is a typo of, if there is one. */
+/**
+ * Returns a "Did you mean" message if `word` is similar to the name of a command, or `undefined`
+ * otherwise.
+ */
 export function suggestCommand(
   word: string,
   commands: CommandGroup["commands"],

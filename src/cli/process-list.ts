@@ -55,6 +55,6 @@ function readThreadName(): string | undefined {
   try {
     return readFileSync(THREAD_NAME, "utf8").trim();
   } catch {
-    return undefined; // not Linux
+    return undefined; // The file exists only on Linux.
   }
 }

@@ -69,7 +69,8 @@ function isFile(fd: number): boolean {
   try {
     return fstatSync(fd).isFile();
   } catch {
-    return false; // The descriptor is closed; let the stream handle that.
+    // The descriptor is closed. Treat it as a stream, so that the stream's error handling applies.
+    return false;
   }
 }
 

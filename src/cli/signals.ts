@@ -2,8 +2,8 @@ import { close as closeDebugger, url as debuggerUrl } from "node:inspector";
 
 /**
  * Signals that Go programs catch and ignore (package os/signal, "Default behavior of signals in Go
- * programs"). In Node, SIGUSR1 opens the debugger, which lets any local user run code in this
- * process, and the others terminate the process.
+ * programs"). By default, Node terminates on all of them except SIGUSR1. That signal opens the
+ * debugger, which lets any local user run code in this process.
  */
 const IGNORED_SIGNALS: readonly NodeJS.Signals[] = [
   "SIGUSR1",
@@ -23,7 +23,7 @@ const IGNORED_SIGNALS: readonly NodeJS.Signals[] = [
 const HANGUP_IGNORED = "KVORUM_HANGUP_IGNORED";
 /** Whether the process should keep running after its terminal closes. */
 export const isSighupIgnored = process.env[HANGUP_IGNORED] !== undefined;
-delete process.env[HANGUP_IGNORED]; // Child processes must not inherit it.
+delete process.env[HANGUP_IGNORED]; // Child processes must not inherit this variable.
 
 /** Installs handlers so that this process responds to signals like a Go program. */
 export function installGoSignalDefaults(): void {

@@ -12,8 +12,8 @@ import type {
 import type { RowInput } from "./changes.ts";
 
 /**
- * Selects rows from an ACL table. `policy`, `role` and `method` select the rows that reference that
- * object.
+ * A query for rows of an ACL table. If `by` is `policy`, `role` or `method`, the query returns the
+ * rows that reference the specified policy, role or auth method.
  */
 export interface AclQuery {
   readonly table: AclTable;
@@ -56,7 +56,7 @@ export interface AclRoleInput extends GrantsInput {
   readonly name: string;
   readonly description: string;
 }
-/** A legacy token from before Consul 1.4, whose ID is its secret. */
+/** A legacy token from before Consul 1.4. Such a token uses its secret as its ID. */
 export interface LegacyTokenInput {
   readonly id: string;
   readonly name: string;
@@ -70,8 +70,8 @@ export type BindingRuleInput = Omit<RowInput<AclBindingRuleRow>, "bindType"> & {
 };
 
 /**
- * A request to create or update an ACL object. If the ID matches an existing object, that object is
- * replaced. If `isNew` is set, the token must not exist yet.
+ * A request to create an ACL object, or to replace the existing object with the same ID. A token
+ * request with `isNew` fails if the token already exists.
  */
 export type AclWrite =
   | { readonly kind: "token"; readonly isNew: boolean; readonly token: AclTokenInput }
@@ -88,8 +88,8 @@ export interface TokenGrants {
   readonly accessorId: string;
   readonly isManagement: boolean;
   /**
-   * Rules from the token's policies and any embedded rules, limited to those valid in the
-   * responding datacenter.
+   * The rules of the token's policies, plus any rules embedded in the token. Includes only rules
+   * that are valid in the responding server's datacenter.
    */
   readonly rules: readonly string[];
   readonly services: readonly string[];

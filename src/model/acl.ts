@@ -26,8 +26,9 @@ export interface TemplatedPolicy {
 /** A row that may have been restored from a Consul snapshot. */
 export interface ImportedAclRow {
   /**
-   * What Consul reported for the row, so that tools see no change after a migration. It applies
-   * only while the row still has this `modifyIndex`.
+   * The hash and creation time that Consul reported for the row. The API keeps returning them so
+   * that tools see no change after a migration, until the row's `modifyIndex` differs from the one
+   * stored here.
    */
   readonly imported?: {
     readonly modifyIndex: number;
@@ -55,7 +56,10 @@ export interface AclTokenRow extends ObjectRow, Grants, ImportedAclRow {
   readonly description: string;
   readonly roles: readonly AclLink[];
   readonly local: boolean;
-  /** The auth method whose login created the token, or empty if it was created directly. */
+  /**
+   * The auth method through which a login created this token. Empty if the token was not created by
+   * a login.
+   */
   readonly authMethod: string;
   /** Unix time in milliseconds, or `undefined` if the token never expires. */
   readonly expiresAt: number | undefined;
@@ -66,8 +70,8 @@ export interface AclTokenRow extends ObjectRow, Grants, ImportedAclRow {
   readonly legacyType: "" | "client" | "management";
   readonly legacyRules: string;
   /**
-   * The swarm node whose agent received this token when it joined. The token is deleted with the
-   * node.
+   * The swarm node to which this token was issued when the node joined. Deleting the node also
+   * deletes the token.
    */
   readonly swarmNode?: string;
 }

@@ -22,7 +22,10 @@ export interface Streams {
   };
   "Snapshot.Restore": {
     readonly request: { readonly options: WriteOptions; readonly body: AsyncIterable<Uint8Array> };
-    /** What was left out of a Consul snapshot. `undefined` for Kvorum's own snapshots. */
+    /**
+     * Warnings about data that was not restored from a Consul snapshot. The response is `undefined`
+     * for a Kvorum snapshot.
+     */
     readonly response: { readonly warnings: readonly string[] } | undefined;
   };
 }
@@ -34,10 +37,10 @@ export interface Streams {
  */
 export interface Backend {
   /**
-   * Calls a method. Results that the backend can produce locally are delivered without a promise,
-   * either immediately or when the data changes; other results are promises. Errors may be thrown
-   * synchronously or as rejections, and `await` handles both. Wrappers must pass the result through
-   * without wrapping it in a promise, or reads become slow.
+   * Calls an RPC method. A result that is produced locally is delivered without a promise, either
+   * immediately or when the data changes. Any other result is a promise. The call may throw or
+   * reject, and `await` handles both. Code that wraps a backend must not wrap the result in a
+   * promise, because that slows down reads.
    */
   call<M extends MethodName>(
     method: M,

@@ -1,6 +1,6 @@
 /**
- * `passing`, `warning` or `critical`. The catalog also accepts other strings, which match none of
- * these states.
+ * A check's status, normally `passing`, `warning` or `critical`. The catalog also accepts any other
+ * string, and does not treat it as one of these three.
  */
 export type CheckStatus = string;
 /**
@@ -81,7 +81,10 @@ export interface InstanceWithChecks extends ServiceWithNode {
 /** A catalog registration. Only the node is required. */
 export interface Registration {
   readonly node: Omit<CatalogNode, "createIndex" | "modifyIndex">;
-  /** If the node already exists, leaves its address, metadata and other fields unchanged. */
+  /**
+   * If true, the registration does not change the address, metadata or other fields of an existing
+   * node.
+   */
   readonly skipNodeUpdate: boolean;
   readonly service: Omit<ServiceInstance, "createIndex" | "modifyIndex"> | undefined;
   readonly checks: readonly Omit<Check, "createIndex" | "modifyIndex">[];

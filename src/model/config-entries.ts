@@ -8,8 +8,8 @@ import {
 import type { ObjectRow, RowInput } from "./changes.ts";
 
 /**
- * A config entry. Consul uses these to configure its service mesh. Kvorum stores them for the sake
- * of provisioning tools, and they have no effect. `id` is `KIND/NAME`.
+ * A config entry, which Consul uses to configure its service mesh. Kvorum stores config entries so
+ * that provisioning tools keep working, but does not act on them. `id` is `KIND/NAME`.
  */
 export interface ConfigEntryRow extends ObjectRow {
   readonly kind: string;
@@ -22,13 +22,19 @@ export interface ConfigEntryRows {
   readonly configEntries: ConfigEntryRow;
 }
 
-/** The ACL rules that govern a kind. `service` means the rule for the entry's name. */
+/**
+ * The ACL rules required to read and write a kind of config entry. `service` refers to the rule for
+ * the service that has the same name as the entry.
+ */
 export interface ConfigEntryKind {
   readonly read: "anyone" | "service" | "mesh";
   readonly write: "service" | "mesh";
   /** The only valid name, for kinds that have a single entry. */
   readonly onlyName?: string;
-  /** Set if the purpose of the kind is to restrict access. Such entries are never stored. */
+  /**
+   * Set if entries of this kind exist to restrict access. Kvorum rejects them, because it would not
+   * enforce the restriction.
+   */
   readonly restrictsAccess?: true;
 }
 
@@ -88,7 +94,10 @@ export function getConfigEntryRejection(
     : `invalid name (${JSON.stringify(name)}), only "${onlyName}" is supported`;
 }
 
-/** Fields that restrict access, by lowercase name, with a test of whether a value enables them. */
+/**
+ * Maps the lowercase name of each field that can restrict access to a function that reports whether
+ * a value enables the restriction.
+ */
 const RESTRICTIONS = new Map<string, (value: JsonValue) => boolean>([
   ["jwt", isSet],
   ["ratelimits", isSet],

@@ -56,7 +56,10 @@ export interface PreparedQueryResult {
   readonly datacenter: string;
 }
 
-/** The result of executing a prepared query. `meta` comes from the read that resolved the query. */
+/**
+ * The result of executing a prepared query. `meta` is the metadata of the read that looked up the
+ * query.
+ */
 export interface QueryExecution {
   readonly found: PreparedQueryResult;
   /** Number of other datacenters that were queried. */

@@ -14,7 +14,7 @@ export const USER_EVENT_PREFIX = "consul:event:";
 /** LAN gossip event that notifies nodes that a client has requested their tasks' logs. */
 export const LOGS_EVENT = "kvorum:logs";
 
-/** LAN gossip event that prompts the node whose ID is the payload to poll for streams. */
+/** LAN gossip event that tells a node to poll for new streams. The payload is the node's ID. */
 export const STREAMS_EVENT = "kvorum:streams";
 
 /** Name of the user event that triggers remote execution. Matches Consul. */

@@ -31,7 +31,10 @@ export type JournalPayload =
   | { readonly kind: "restore" };
 
 export type MemberChange = "join" | "leave" | "failed" | "forgotten";
-/** A user's change to an orchestrated service, or the progress of its update. */
+/**
+ * The type of a deployment event: either a user changed an orchestrated service, or the service's
+ * update changed state.
+ */
 export type DeploymentChange =
   | "created"
   | "changed"

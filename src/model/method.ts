@@ -11,9 +11,9 @@ import {
 import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
 
 /**
- * Which server handles a method. `state`: any server with replicated state, subject to the
- * request's consistency mode. `leader`: only the leader. `asked`: the server that receives the
- * request, from its local state.
+ * Specifies which server handles a method. With `state`, any server may handle it from replicated
+ * state, subject to the request's consistency mode. With `leader`, only the leader handles it. With
+ * `asked`, the server that receives the request handles it from local state.
  */
 export type MethodHandlerRole = "state" | "leader" | "asked";
 
@@ -103,8 +103,8 @@ export function defineWriteMethod<M extends SchemaMap, R>(
 }
 
 /**
- * Defines a read method that the leader handles. With `stale`, other servers respond from their own
- * state.
+ * Defines a read method that the leader handles. If the request allows `stale` reads, a follower
+ * may respond from its own state.
  */
 export function defineLeaderReadMethod<R>(
   _response: ResponseMarker<R>,

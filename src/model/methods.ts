@@ -126,7 +126,7 @@ const nodeReport = record<NodeReport>({
   leaving: optional(flag),
   stopping: optional(flag),
   removedVolumes: optional(list(text)),
-  // The receiver validates the task state.
+  // The schema accepts any string as the task state, because the handler validates it.
   statuses: list(record({ taskId: text, status: withFields({ state: text as Schema<never> }) })),
 });
 const admission = record<NodeAdmissionRequest>({
@@ -176,9 +176,9 @@ export const RPC_METHODS = {
   "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
 
   /**
-   * Registers a node, service or checks. During anti-entropy, the node's agent passes cutoff
-   * timestamps in `heeds`. Entries that were deregistered after their cutoff are skipped and listed
-   * in the response. Other callers get an empty response.
+   * Registers a node, service or checks. During anti-entropy, the node's agent passes removal
+   * cutoffs in `heeds`. The server then skips entries that were deregistered after their cutoff,
+   * and lists them in the response. Without `heeds`, the response is empty.
    */
   "Catalog.Register": defineWriteMethod(
     {
@@ -189,10 +189,10 @@ export const RPC_METHODS = {
     returns<RemovedCatalogIds | undefined>(),
   ),
   /**
-   * Deregisters a service or check if `serviceId` or `checkId` is set, and otherwise the node and
-   * everything on it. The node's agent sets `byOwner` when it has already removed the entry
-   * locally. A removal by any other caller is permanent: anti-entropy restores the entry only if it
-   * is registered with the agent again.
+   * Deregisters a service or check if `serviceId` or `checkId` is set. Otherwise deregisters the
+   * node with all of its services and checks. The node's agent sets `byOwner` when it has already
+   * removed the entry locally. Without `byOwner`, the removal is permanent: anti-entropy does not
+   * restore the entry unless a client registers it with the agent again.
    */
   "Catalog.Deregister": defineWriteMethod(
     { node: text, serviceId: text, checkId: text, byOwner: optional(flag) },
@@ -262,7 +262,10 @@ export const RPC_METHODS = {
   "Coordinate.Update": defineWriteMethod({ update: coordinateSchema }, returns<void>()),
   "Coordinate.ListNodes": defineReadMethod({}, returns<readonly NodeCoordinate[]>()),
   "Coordinate.Node": defineReadMethod({ node: text }, returns<readonly NodeCoordinate[]>()),
-  /** Returns the coordinates from the receiving server's view of the WAN pool. */
+  /**
+   * Returns the coordinates of the servers in the WAN pool, as known to the server that receives
+   * the request.
+   */
   "Coordinate.Datacenters": defineLocalMethod({}, returns<readonly DatacenterCoordinates[]>(), {
     looks: true,
   }),
@@ -384,8 +387,9 @@ export const RPC_METHODS = {
   "Workload.List": defineReadMethod({ namespace: text }, returns<NamespaceContents>()),
 
   /**
-   * Handles a cluster-level Docker Engine API request. Agents use it for reads, and for writes if
-   * either side predates the control methods. Request errors are returned in the response.
+   * Handles a cluster-level Docker Engine API request. Agents use this method for reads. They also
+   * use it for writes if the agent or the server is too old to support the control methods. Request
+   * errors are returned in the response.
    */
   "Swarm.Request": defineWriteMethod({ request: engineRequest }, returns<EngineResponse>()),
   /**
@@ -399,8 +403,8 @@ export const RPC_METHODS = {
    */
   "Swarm.Admit": defineWriteMethod({ admission }, returns<NodeAdmissionResult>()),
   /**
-   * Returns an identifier of the join token for the node's role, without revealing the token. When
-   * it changes, the node must renew its ACL token.
+   * Returns a version identifier of the join token for the node's role, without revealing the
+   * token. When the identifier changes, the node must renew its ACL token.
    */
   "Swarm.JoinVersion": defineReadMethod({ nodeId: text }, returns<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
@@ -432,11 +436,12 @@ export const RPC_METHODS = {
     returns<readonly TaskLogChunk[]>(),
   ),
   /**
-   * Long-polls for task locations. Returns when they differ from the version in `seen` (empty on
-   * the first call), or after `waitMs`. \n`busy` lists draining tasks that still have open
-   * connections from this node. `closed` maps published ports, such as `8080/tcp`, to the reason
-   * why they are not open on this node. `partial` allows a response with only the changed tasks
-   * instead of entire services.
+   * Long-polls for task locations. Returns when the locations differ from the version in `seen`
+   * (empty on the first call), or after `waitMs`.
+   *
+   * `busy` lists draining tasks that still have open connections from this node. `closed` maps each
+   * published port that is not open on this node, such as `8080/tcp`, to the reason. If `partial`
+   * is set, the response may contain only the changed tasks of a service.
    */
   "Swarm.Traffic": defineWriteMethod(
     {
@@ -460,9 +465,9 @@ export const RPC_METHODS = {
     returns<boolean>(),
   ),
   /**
-   * Returns the tasks assigned to a node. `changesOnly` means that the node already has the
-   * assignments as of `minIndex`. `held` requests a delta and lists the secrets, configs and
-   * networks that the node already has.
+   * Returns the tasks assigned to a node. The node sets `changesOnly` if it already has the
+   * assignments as of `minIndex`. To request a delta, it sets `held` to the secrets, configs and
+   * networks that it already has.
    */
   "Swarm.Assignments": defineReadMethod(
     { nodeId: text, changesOnly: optional(flag), held: optional(list(text)) },
@@ -513,8 +518,9 @@ export const RPC_METHODS = {
     timeoutMs: STATUS_TIMEOUT_MS,
   }),
   /**
-   * Asks a server with an empty log to commit, for a limited time, to bootstrapping a cluster with
-   * exactly these servers. Returns the reason if it declines, or an empty string if it accepts.
+   * Requests a time-limited promise from a server with an empty log that it will bootstrap a
+   * cluster only with exactly these servers. Returns an empty string if the server accepts, or the
+   * reason if it declines.
    */
   "Status.Pledge": defineLocalMethod({ founder: text, servers: list(text) }, returns<string>(), {
     looks: false,

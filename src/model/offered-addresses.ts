@@ -10,9 +10,9 @@ export interface AdvertisedAddresses {
 
 /**
  * Returns a node's addresses. `useWan` selects the WAN addresses for a caller in another datacenter
- * (`translate_wan_addrs`). The LAN tag is the fallback if there is no WAN tag for that family, and
- * a tag that is present applies even if it is empty. This matches Consul 1.8.7 for both HTTP and
- * DNS.
+ * (`translate_wan_addrs`). If the node has no tagged WAN address for an IP family, the tagged LAN
+ * address is used. A tagged address that exists is used even if it is empty. This matches Consul
+ * 1.8.7 for both HTTP and DNS.
  */
 export function getNodeAddresses(
   { address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">,

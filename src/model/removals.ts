@@ -1,14 +1,16 @@
 /**
  * Timestamps, in Unix milliseconds, that stop an agent from recreating deregistered catalog
- * entries. A deregistration later than the cutoff blocks the agent's write.
+ * entries. The server skips the agent's write of an entry that was deregistered after the entry's
+ * cutoff.
  *
- * An entry that has already been synced uses 0, so any deregistration blocks it. A newly registered
- * entry uses `IGNORE_REMOVALS_CUTOFF`, so no deregistration blocks it.
+ * For an entry that it has already synced, the agent sends 0, so any deregistration blocks the
+ * write. For a newly registered entry, the agent sends `IGNORE_REMOVALS_CUTOFF`, so the write is
+ * never blocked.
  */
 export interface RemovalCutoffs extends Times {
   /**
-   * When the entries were registered with the agent. A tombstone restored from a snapshot is
-   * ignored if it predates the registration.
+   * The times at which the entries were registered with the agent. A tombstone that was restored
+   * from a snapshot is ignored if it is older than the entry's registration.
    */
   readonly registered?: Times | undefined;
 }
@@ -68,8 +70,8 @@ export interface RemovalTombstone {
   readonly at: number;
   readonly index: number;
   /**
-   * True if the removal came from a restored snapshot, in which case the entry may have been
-   * registered again since.
+   * True if this tombstone was restored from a snapshot. The entry may have been registered again
+   * after the snapshot was taken.
    */
   readonly restored?: boolean | undefined;
 }

@@ -13,7 +13,10 @@ export interface ResourceTarget {
 export interface ResourceDeleteOptions {
   readonly propagationPolicy?: "Orphan" | "Background" | "Foreground";
   readonly gracePeriodSeconds?: number;
-  /** Preconditions. */
+  /**
+   * If `uid` or `resourceVersion` is set, the deletion succeeds only if the object has the same
+   * value.
+   */
   readonly uid?: string;
   readonly resourceVersion?: string;
 }
@@ -34,11 +37,15 @@ const deleteOptions = record<ResourceDeleteOptions>({
 /** The RPC methods behind the Kubernetes API. Older servers reject them with `not-found`. */
 export const RESOURCE_METHODS = {
   /**
-   * Turns on the Kubernetes API, and returns the administrator's bearer token. The token is empty
-   * if ACLs deny by default, because clients then use their ACL tokens. `rotate` replaces it.
+   * Enables the Kubernetes API and returns the administrator's bearer token. The token is empty if
+   * ACLs deny by default, because clients then use their ACL tokens. `rotate` generates a new
+   * bearer token.
    */
   "Kubernetes.Enable": defineWriteMethod({ rotate: flag }, returns<{ readonly token: string }>()),
-  /** Reports whether the token has this access. `host` includes `write`. Rejects an unknown token. */
+  /**
+   * Reports whether the caller's token has the requested access to the target. The `host` access
+   * level also requires `write` access. Fails if the token does not exist.
+   */
   "Kubernetes.Allowed": defineReadMethod(
     { target, access: oneOf("read", "write", "host") },
     returns<boolean>(),
@@ -49,16 +56,17 @@ export const RESOURCE_METHODS = {
     returns<{ readonly rows: readonly ResourceRow[]; readonly index: number }>(),
   ),
   /**
-   * Returns the changes after `options.minIndex`, and the index from which to continue. `changes`
-   * is `undefined` if they are no longer known.
+   * Returns the changes after `options.minIndex`, and the index for the next call. `changes` is
+   * `undefined` if the server's history no longer goes back that far.
    */
   "Kubernetes.Changes": defineReadMethod(
     { target },
     returns<{ readonly changes: readonly ResourceChange[] | undefined; readonly index: number }>(),
   ),
   /**
-   * Validates and stores an object if its row still has the `modifyIndex` in `seen`, which is 0 to
-   * create it. With `status`, only the status is written; otherwise everything but the status.
+   * Validates and stores an object. `seen` is the expected `modifyIndex` of the row, or 0 to create
+   * the object. If `status` is true, only the object's status is written. Otherwise all fields
+   * except the status are written.
    */
   "Kubernetes.Write": defineWriteMethod(
     { target, object: plain, seen: count, status: flag, dryRun: flag },
@@ -71,7 +79,10 @@ export const RESOURCE_METHODS = {
   ),
 } as const;
 
-/** A name in the certificate of every Kubernetes API server, whatever its address. */
+/**
+ * A host name that the certificate of every Kubernetes API server contains, regardless of the
+ * server's address.
+ */
 export const KUBERNETES_SERVER_NAME = "kubernetes";
 
 /** Where a server's Kubernetes API listens. */

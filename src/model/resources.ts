@@ -55,7 +55,10 @@ export function listResources<K extends Kind>(
   return rows as readonly ResourceRow<ObjectOf<K>>[];
 }
 
-/** Returns the change that stores an object. `seen` is the row's `modifyIndex`, or 0 to create. */
+/**
+ * Returns the table change that stores an object. `seen` is the expected `modifyIndex` of the row,
+ * or 0 for a new object.
+ */
 export function putResource(object: AnyObject, seen: number): PutChange<"resources", ResourceRow> {
   return { table: "resources", seen, put: { id: getResourceId(object), object } };
 }

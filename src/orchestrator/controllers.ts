@@ -103,7 +103,8 @@ export class Controllers {
       // accept the outdated plan.
       if (changes.length === 0 || signal.aborted) return;
       try {
-        // A task must never be assigned without the binding of its volumes.
+        // Write the batch atomically if it binds volumes, so that a task is never assigned without
+        // its volume bindings.
         const whole = changes.some(({ table }) => table === "volumes");
         const { conflicts } = await this.#context.write(changes, { whole });
         const rejected = conflicts.flatMap(({ at }) => changes[at] ?? []);

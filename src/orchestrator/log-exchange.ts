@@ -3,7 +3,10 @@ import { KvorumError } from "../lib/util/errors.ts";
 import type { TaskLogChunk } from "../model/index.ts";
 import { LOG_SESSION_IDLE_TIMEOUT_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } from "./limits.ts";
 
-/** Approximate memory of a line besides its text, so that empty lines count too. */
+/**
+ * Approximate memory overhead of a log line, excluding its text. It makes empty lines count toward
+ * the buffer limit.
+ */
 const LINE_OVERHEAD_BYTES = 160;
 
 interface Session {

@@ -188,8 +188,8 @@ function mergeDescription(
 }
 
 /**
- * Returns a node's status after a report. A new node becomes ready together with its first
- * description, so clients never see a described node as unknown.
+ * Returns a node's status after a report. A new node becomes ready in the same write that stores
+ * its first description, so clients never see a node that has a description but an unknown state.
  */
 function getStatusAfterReport(
   { description, status }: Pick<NodeRow, "description" | "status">,

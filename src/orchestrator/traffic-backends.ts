@@ -69,7 +69,8 @@ export function toEndpointBackend(
 function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {
   const { Selector, Namespace, IncludeNotReady = false } = spec;
   if (Selector === undefined || task.spec.Namespace !== Namespace) return false;
-  // Peers discover each other while they start, for example from an init container.
+  // `IncludeNotReady` also selects starting tasks, because peers may need to discover each other
+  // during startup, for example from an init container.
   const isStarted = task.status.state === "starting" || task.status.state === "running";
   return (
     (IncludeNotReady ? isStarted && shouldTaskRun(task) : isRoutable(task)) &&
@@ -92,7 +93,10 @@ function mapEndpointPort(task: TaskRow, port: EndpointPort): PortConfig | undefi
   return actual === undefined ? undefined : { Protocol, TargetPort: Port, PublishedPort: actual };
 }
 
-/** Returns the host port of a process. A process that declares no port has only its default one. */
+/**
+ * Returns the host port on which a process task serves the target port. Falls back to the process's
+ * default port if the target port is not declared.
+ */
 function findProcessPort(
   { status }: TaskRow,
   target: number,
@@ -120,7 +124,8 @@ function expandHostname(task: TaskRow, { id, description }: NodeRow): string {
   try {
     return expandContainerSpec({ Hostname }, { service, node, task }).Hostname ?? "";
   } catch (error) {
-    // A template that an earlier version accepted may exceed today's size limit.
+    // Expansion can fail if an earlier version accepted a template that exceeds the current size
+    // limit.
     if (error instanceof BadRequestError) return "";
     throw error;
   }

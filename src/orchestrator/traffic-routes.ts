@@ -53,7 +53,8 @@ export class IngressResolver {
   }
 
   #resolve(view: SwarmView): void {
-    // Among equal rules the first one applies, so a new route cannot take over an existing one.
+    // Sort by age. The first of several identical rules wins, so a new route cannot take over an
+    // existing route's traffic.
     const specs = [...[...view.routes.entries()].map(([, row]) => row), ...this.#labeled.values()]
       .sort((a, b) => a.createIndex - b.createIndex)
       .map(({ spec }) => spec);
@@ -97,8 +98,8 @@ function listCertificates(view: SwarmView, { Tls = [] }: RouteSpec): readonly Tr
 }
 
 /**
- * Extracts the PEM certificates and key of a secret, so that nodes receive nothing else of it. A
- * Swarm secret holds both in its single value.
+ * Extracts only the PEM certificates and key from a secret, so that the rest of the secret is not
+ * sent to nodes. A Swarm secret stores the certificates and the key in a single value.
  */
 function readKeyPair({
   Data = "",

@@ -19,7 +19,10 @@ import { IngressResolver } from "./traffic-routes.ts";
 
 /** Prefix of the service labels that control port publishing. */
 const PUBLISH_LABELS = "kvorum.publish.";
-/** Stands for the ingress configuration in the history. It is not a valid object ID. */
+/**
+ * The ID under which the history records changes to the ingress configuration. It cannot collide
+ * with an object ID.
+ */
 const INGRESS_ID = "/ingress";
 
 type Head = Omit<TrafficService, "tasks">;
@@ -215,8 +218,9 @@ export class TrafficTable {
   }
 
   /**
-   * Removes what an older agent would misread: it would treat an endpoint as a service, and open a
-   * port that is limited to one address on all addresses.
+   * Removes the entries that an older agent would misinterpret. Such an agent would treat an
+   * endpoint as a service, and would listen on all addresses for a port that is restricted to one
+   * address.
    */
   #omitExtensions({ ingress: _ingress, changed, ...changes }: Changes): Changes {
     const isService = ({ id }: { readonly id: string }): boolean =>

@@ -17,13 +17,13 @@ export async function deleteRemovedVolumes(
   const removed = removedVolumes
     .flatMap((id) => volumes.get(id) ?? [])
     .filter(({ removing, binding }) => removing === true && binding?.nodeId === nodeId);
-  // After a conflict the node receives the changed row and reports it again.
+  // Conflicts need no retry here. The node receives the changed row and reports the removal again.
   if (removed.length > 0) await context.write(removed.map(toDeletion), { whole: false });
 }
 
 /**
- * Deletes the volumes that are marked for removal and have no node that could remove their data.
- * Runs until the leadership term ends.
+ * Deletes volumes that are marked for removal if no node exists that could delete their data. Runs
+ * until the leadership term ends.
  */
 export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope): void {
   const { clock } = context.platform;

@@ -241,8 +241,8 @@ function tryRead<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
 }
 
 /**
- * Returns true if the result is newer than the client's index. Index 1 means that the client has
- * seen nothing, so any higher reported index counts as new.
+ * Returns true if the result is newer than the client's index. A client that sends index 1 has not
+ * seen any data yet, so the result is new whenever the index reported to the client is above 1.
  */
 function isNewer(found: Indexed<unknown>, minIndex: number): boolean {
   return found.index > minIndex || (minIndex === 1 && (found.shown ?? found.index) > 1);

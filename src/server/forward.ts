@@ -11,7 +11,8 @@ const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavaila
 /** Errors after which a write may have been applied, so only reads are retried. */
 const UNKNOWN_OUTCOME_CODES = new Set<ErrorCode>(["leadership-lost"]);
 /**
- * If an attempt runs at least this long before failing, the timeout for finding a leader restarts.
+ * If a forwarding attempt fails after running for at least this long, the timeout for finding a
+ * leader is reset.
  */
 const HOLD_RESET_MS = 1_000;
 
@@ -77,9 +78,9 @@ export class LeaderForwarder {
       } catch (error) {
         if (!this.#mayRetry(error, call)) throw error;
         const now = this.#clock.now();
-        // Start a read's retry timeout at the failure, because a blocking query may have waited for
-        // a long time. Start a write's timeout at the first attempt, so that it is not applied
-        // after the client has given up.
+        // For a read, the retry timeout starts at the failure, because a blocking query may already
+        // have waited for a long time. For a write, it starts at the first attempt, so that the
+        // write is not applied after the client has given up.
         if (!call.reads) failingSince = start;
         else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS)
           failingSince = now;
@@ -168,8 +169,8 @@ export class LeaderForwarder {
   }
 
   /**
-   * Waits for a leader change. Waits only briefly if a leader is known, since it may just be
-   * temporarily unreachable.
+   * Waits for a leader change. If a leader is known, the wait is short, because that leader may be
+   * only temporarily unreachable.
    */
   #pause(remainingMs: number, cancel: CallCancellation): Promise<void> {
     const known = this.#leadership.view.leader !== undefined;

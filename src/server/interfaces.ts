@@ -104,7 +104,10 @@ export interface ServerSettings {
    * Determines which agents may use auto-config (`auto_config.authorization`). Disabled if omitted.
    */
   readonly introductions?: AutoConfigAuthRules | undefined;
-  /** Nodes authenticate with swarm certificates, so a removed node can no longer call servers. */
+  /**
+   * True if nodes authenticate with swarm certificates. In that case, a removed node can no longer
+   * call servers.
+   */
   readonly usesSwarmCertificates?: boolean;
   /** `journal.keep_values`. Defaults to true. */
   readonly journalValues?: boolean;

@@ -14,8 +14,8 @@ export class LeadershipTracker implements Disposable {
         this.#view = now;
         this.#wake();
       }),
-      // A new server learns the leader's ID before its address, which arrives with the
-      // configuration.
+      // A new server learns the leader's ID first. It learns the leader's address later, from the
+      // Raft configuration.
       raft.onConfiguration(() => {
         const status = raft.status();
         this.#view = { role: status.role, term: status.term, leader: status.leader };

@@ -17,15 +17,17 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 export const WAKE_SLICE_MS = 5;
 export const WAKES_PER_CLOCK_CHECK = 16;
 /**
- * After a lock is released, the longest-waiting client has `LOCK_HANDOVER_GRACE_MS` to acquire it,
- * and the same time to release it, before other waiters are notified. Under continuous contention,
- * other waiters are notified after at most `MAX_LOCK_NOTIFY_DELAY_MS`.
+ * After a lock is released, the client that has waited longest gets `LOCK_HANDOVER_GRACE_MS` to
+ * acquire the lock, and the same time again to release it. Only then are the remaining waiters
+ * notified. Under continuous contention, their notification is delayed by at most
+ * `MAX_LOCK_NOTIFY_DELAY_MS`.
  */
 export const LOCK_HANDOVER_GRACE_MS = 20;
 export const MAX_LOCK_NOTIFY_DELAY_MS = 250;
 /**
- * A server without a known leader for this long is considered partitioned, since elections are
- * faster. Its blocking queries then fail so that clients try another server.
+ * A server that has had no known leader for this long is considered partitioned, because an
+ * election takes less time. The server then fails its blocking queries, so that clients try another
+ * server.
  */
 export const LEADER_CONTACT_TIMEOUT_MS = 5_000;
 /** Consul's maximum wait for a blocking query. */
@@ -38,8 +40,8 @@ export const WAIT_JITTER_DIVISOR = 16;
 /** Maximum random delay before retrying a call that was interrupted by a leader change. */
 export const FORWARD_RETRY_DELAY_MS = 100;
 /**
- * How long a forwarded write waits for the old leader's response, which may be in flight, after a
- * new leader is known.
+ * After a new leader is elected, a forwarded write waits this long for the old leader's response,
+ * which may still be in flight.
  */
 export const LEADER_CHANGE_GRACE_MS = 500;
 /** Sessions expire after this multiple of their TTL, to tolerate late renewals. Matches Consul. */
@@ -62,8 +64,8 @@ export const INVALIDATE_RETRY_MS = 10_000;
 export const TOMBSTONE_TTL_MS = 15 * 60_000;
 export const TOMBSTONE_GRANULARITY_MS = 30_000;
 /**
- * How long catalog removals are recorded. An agent that is offline for longer is also reaped from
- * the gossip pool (`DEAD_SERVER_TIMEOUT_MS`).
+ * How long records of catalog removals are retained. They are not needed for longer, because an
+ * agent that stays offline that long is reaped from the gossip pool (`DEAD_SERVER_TIMEOUT_MS`).
  */
 export const REMOVAL_TTL_MS = 72 * 3_600_000;
 /** How often the leader checks for expired removal records. */
@@ -74,8 +76,8 @@ export const REMOVAL_GC_INTERVAL_MS = 3_600_000;
  */
 export const TOKEN_GC_INTERVAL_MS = 5_000;
 /**
- * The delay after a successful ACL replication round, which batches changes, and after a failed
- * one. Consul replicates at most once per second.
+ * The delays between ACL replication rounds, after a success and after a failure. The delay after a
+ * success batches changes. Consul replicates at most once per second.
  */
 export const ACL_REPLICATION_DELAY_MS = 1_000;
 export const ACL_REPLICATION_RETRY_MS = 5_000;
@@ -84,8 +86,8 @@ export const MEMBER_RECONCILE_INTERVAL_MS = 60_000;
 /** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
 export const RECONCILE_PAUSE_FACTOR = 4;
 /**
- * Members reconciled concurrently. Their writes share a Raft round, and the event loop is not
- * blocked for long.
+ * Number of members that are reconciled concurrently. The batch is large enough to share a Raft
+ * round trip, and small enough not to block the event loop for long.
  */
 export const RECONCILE_BATCH_SIZE = 64;
 /**
@@ -96,7 +98,10 @@ export const RECONCILE_BATCH_SIZE = 64;
 export const MASS_FAILURE_FRACTION = 0.25;
 export const MASS_FAILURE_MIN_COUNT = 8;
 export const MASS_FAILURE_WINDOW_MS = 30_000;
-/** How often the leader checks for member changes. A fraction of the server failure timeout. */
+/**
+ * How often the leader checks for member changes. The interval is a fraction of the server failure
+ * timeout.
+ */
 export const MEMBER_CHECK_INTERVAL_MS = 1_000;
 /**
  * A server that is out of contact for this long counts as failed. Roughly Consul's failure
@@ -104,9 +109,9 @@ export const MEMBER_CHECK_INTERVAL_MS = 1_000;
  */
 export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
 /**
- * How long a member must be suspected, and by how many peers, before its tasks are rescheduled. The
- * delay is about the time that gossip needs to declare a member dead in a small pool. In a pool of
- * thousands, gossip needs three times as long.
+ * A member's tasks are rescheduled once it has been suspected for this long and by this many peers.
+ * The delay is about the time that gossip needs to declare a member dead in a small pool. In a pool
+ * of thousands, gossip needs three times as long.
  */
 export const SUSPECT_RESCHEDULE_DELAY_MS = 5_000;
 export const SUSPECT_RESCHEDULE_CONFIRMATIONS = 2;
@@ -160,8 +165,8 @@ export const MAX_TEMPLATE_NAME_LENGTH = 1024;
 /** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
 export const MAX_TEMPLATE_DEPTH = 128;
 /**
- * Maximum entries and total rows (about 1 KiB each) in the shared read cache. Any catalog change
- * clears it.
+ * Maximum number of entries, and of rows (about 1 KiB each), in the shared read cache. Any catalog
+ * change clears the cache.
  */
 export const MAX_READ_CACHE_ENTRIES = 1_024;
 export const MAX_READ_CACHE_ROWS = 20_000;

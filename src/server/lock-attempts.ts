@@ -2,8 +2,9 @@ import type { ByteString } from "../lib/util/byte-string.ts";
 
 /**
  * Coalesces concurrent attempts to lock a key. When a lock is released, all waiters race for it and
- * only one wins. The losers wait for the first attempt to commit and then fail without writing a
- * log entry. This is linearizable because the winning entry committed during their requests.
+ * only one wins. Later attempts wait for the first attempt to commit, and then fail without writing
+ * a log entry. This is linearizable because the winning entry committed while their requests were
+ * in progress.
  */
 export class LockAttemptCoalescer {
   /**
@@ -12,8 +13,8 @@ export class LockAttemptCoalescer {
   readonly #inFlight = new Map<ByteString, Promise<boolean>>();
 
   /**
-   * Runs `attempt` unless an in-flight attempt leaves the lock held by another session
-   * (`wouldFail`). Rejects if `attempt` does.
+   * Runs `attempt`, unless another attempt is in flight and `wouldFail` then reports that a
+   * different session holds the lock. Rejects if `attempt` rejects.
    */
   async run(
     key: ByteString,

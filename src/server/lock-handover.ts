@@ -19,7 +19,10 @@ interface ReleasedLock {
   releasedBy: string;
   /** True if a waiter was notified and has not yet tried to acquire the lock. */
   isAwaited: boolean;
-  /** Callbacks that resume the previous holder's deferred attempts. */
+  /**
+   * Callbacks that resume the previous holder's attempts to reacquire the lock, which were
+   * deferred.
+   */
   deferredAttempts: (() => void)[];
 }
 

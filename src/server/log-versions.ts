@@ -38,8 +38,8 @@ export class LogVersionTracker implements Disposable {
 
   /** The newest version that the leader may write now. */
   get common(): number {
-    // Use a new cluster version only after its log entry is applied. That entry upgrades each
-    // server's data format, so it must precede any data in the new format.
+    // Use a new cluster version only after the log entry that raises it has been applied. That
+    // entry upgrades each server's data format, so it must precede any data in the new format.
     return Math.max(
       this.#state.clusterVersion,
       Math.min(this.#reported, FIRST_RECORDED_VERSION - 1),
@@ -47,14 +47,14 @@ export class LogVersionTracker implements Disposable {
   }
 
   /**
-   * A promise that is pending while a new leader first polls the servers for their versions. Until
-   * it resolves, the version that the leader may write can still increase.
+   * A promise that stays pending until a new leader has polled the servers for their versions.
+   * Until then, the leader's writable log version may still increase.
    */
   get negotiation(): Promise<void> | undefined {
     return this.#negotiation;
   }
 
-  /** Records that every server of the current configuration reads `version`. */
+  /** Records that every server in the current Raft configuration supports log version `version`. */
   setReported(version: number): void {
     this.#reported = version;
   }

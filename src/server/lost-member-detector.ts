@@ -10,9 +10,10 @@ import {
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
 
 /**
- * Treats long-suspected members as failed before gossip declares them dead. Gossip is conservative,
- * especially in large pools, because a death invalidates the node's sessions. Rescheduling a task
- * too early costs less: the node keeps or stops the task when it returns.
+ * Treats members that have been suspected for a long time as failed, before gossip declares them
+ * dead. Gossip waits longer, especially in large pools, because declaring a node dead invalidates
+ * its sessions. Rescheduling a task too early is less harmful, because the node simply keeps or
+ * stops the task when it returns.
  */
 export class LostMemberDetector {
   readonly #pool: MemberSource | undefined;

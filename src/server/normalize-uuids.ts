@@ -9,9 +9,10 @@ import type {
 } from "../model/index.ts";
 
 /**
- * Converts the UUIDs that refer to server-generated objects to lower case, before authorization
- * and the log see them. Node IDs and token accessors may be chosen by clients and keep their
- * spelling; the state looks them up case-insensitively. Token secrets are compared exactly.
+ * Converts UUIDs that refer to server-generated objects to lowercase, before the request is
+ * authorized or written to the log. Node IDs and token accessor IDs are not converted, because
+ * clients may choose them; the state store looks them up case-insensitively. Token secrets are
+ * compared exactly.
  */
 export function normalizeUuids<M extends MethodName>(
   method: M,
@@ -39,7 +40,7 @@ const NORMALIZERS: {
       ? { ...request, of: normalizeUuid(request.of) }
       : request,
   "Acl.Write": (request) => ({ ...request, input: normalizeAclWrite(request.input) }),
-  // The ID of an auth method is its name.
+  // An auth method's ID is its name and not a UUID, so it is not converted.
   "Acl.Delete": (request) =>
     request.table === "aclAuthMethods" || request.table === "aclTokens" ? request : withId(request),
   "Operator.RaftRemovePeer": withId,

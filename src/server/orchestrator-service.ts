@@ -64,7 +64,10 @@ export interface OrchestratorService {
     readonly nodeId: string;
     readonly networkId: string;
     readonly address: string;
-    /** Requests the node's own address instead, which any overlay network allows. */
+    /**
+     * If true, allocates an address for the node itself instead of a container. This is allowed on
+     * any overlay network, even one that is not attachable.
+     */
     readonly isNode?: boolean | undefined;
   }): Promise<string>;
   /** Publishes the DNS names of an attached container on the network. */
@@ -115,8 +118,8 @@ export interface OrchestratorContext {
   /** Returns the current state of all swarm objects. */
   view(): SwarmView;
   /**
-   * Calls `changed` once, in the tick after a commit that changes one of the tables. The default is
-   * every table except `resources`.
+   * Calls `changed` once, in the event-loop tick after a commit changes one of the specified
+   * tables. By default, it watches every table except `resources`.
    */
   onceChanged(changed: () => void, tables?: readonly SwarmTable[]): Disposable;
   /**
@@ -139,7 +142,8 @@ export interface OrchestratorContext {
    */
   unresponsiveServers(): ReadonlySet<string>;
   /**
-   * Removes another server from the Raft configuration, if it is in it. Rejects as `write` does.
+   * Removes another server from the Raft configuration. Does nothing if that server is not a
+   * member. Rejects with the same errors as `write`.
    */
   removeServer(agentId: string): Promise<void>;
   /** Returns the leader's agent ID, or `undefined` if there is no leader. */

@@ -56,8 +56,8 @@ export class ReadRouter {
   }
 
   /**
-   * Handles a read. `forwarded` means that another server already forwarded it to this server as
-   * the leader, so it is not forwarded again.
+   * Handles a read. `forwarded` is true if another server forwarded the read here because it
+   * considers this server the leader. Such a read is not forwarded again.
    */
   handleRead<M extends ReadMethodName>(
     method: M,
@@ -277,8 +277,8 @@ export class ReadRouter {
   }
 
   /**
-   * Builds a leader's response. Consecutive identical responses share one object, so that it is
-   * serialized once for all waiters on a change.
+   * Builds the leader's response to a read. Consecutive identical responses share one object, so
+   * the response is serialized only once when a change wakes many blocking queries.
    */
   readonly #toLeaderResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
@@ -303,8 +303,8 @@ export class ReadRouter {
   };
 
   /**
-   * Blocks locally. If this server can no longer serve the read, routes it normally with the
-   * remaining wait time.
+   * Runs a blocking query on this server. If this server can no longer serve the read, the read is
+   * routed again with the remaining wait time.
    */
   #waitLocally<M extends ReadMethodName>(
     call: RoutedRead<M>,

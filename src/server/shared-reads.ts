@@ -4,8 +4,8 @@ import { MAX_READ_CACHE_ENTRIES, MAX_READ_CACHE_ROWS } from "./limits.ts";
 import { type Indexed, type StateStore, WatchSet } from "./state/index.ts";
 
 /**
- * The cacheable catalog reads. Many clients repeat or block on the same ones, and the catalog
- * changes far less often than keys do.
+ * The catalog reads whose results are cached. Many clients repeat or block on identical reads, and
+ * the catalog changes far less often than KV data.
  */
 const CACHEABLE_METHODS: ReadonlySet<MethodName> = new Set<MethodName>([
   "Catalog.Nodes",
@@ -92,8 +92,8 @@ export class CatalogReadCache {
   }
 
   /**
-   * Evicts the oldest entries to fit `rows` more. An oversized result is still cached on its own,
-   * because many clients may be waiting for it.
+   * Evicts the oldest entries to make space for `rows` more rows. A result that exceeds the limit
+   * is still cached as the only entry, because many clients may be waiting for it.
    */
   #evict(rows: number): void {
     for (const [key, oldest] of this.#entries) {

@@ -74,7 +74,7 @@ export function useJournalHistory(query: string, version: string): readonly Jour
     const stop = new AbortController();
     fetchJson<readonly JournalEvent[]>(`v1/agent/journal?${query}`, { signal: stop.signal }).then(
       ({ value }) => setEvents(value.toReversed()),
-      () => undefined, // the page's main query reports the error
+      () => undefined, // Ignore the error, because the page's main query reports it.
     );
     return () => stop.abort();
   }, [query, version]);

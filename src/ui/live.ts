@@ -19,7 +19,10 @@ const WAIT_MS = 1_200;
 /** Delay between queries, which limits the refresh rate on a busy cluster. */
 const PAUSE_MS = 600;
 const RETRY_MS = 1_500;
-/** The agent is considered unreachable if it has not responded this long after the wait time. */
+/**
+ * Extra time allowed for a response after a blocking query's wait time has elapsed. After that, the
+ * agent is considered unreachable.
+ */
 const RESPONSE_GRACE_MS = 5_000;
 const INITIAL_STATE: LiveQueryState<never> = { value: undefined, error: "", status: 0 };
 
@@ -112,8 +115,8 @@ async function follow(
 }
 
 /**
- * Fetches a secondary endpoint. Returns `undefined` on an error response, since it may require
- * other permissions.
+ * Fetches a secondary endpoint. Returns `undefined` on an error response, because the endpoint may
+ * require permissions that the token lacks.
  */
 async function fetchOptional(path: string, signal: AbortSignal): Promise<unknown> {
   try {

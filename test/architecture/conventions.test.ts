@@ -20,7 +20,7 @@ describe("the codebase", () => {
   });
 
   it("has no to-do markers and no skipped or focused tests", () => {
-    // The words are split so that this file does not match itself.
+    // The search terms are split into pieces so that the search does not match this file.
     const marker = new RegExp(
       `\\b(${["TO" + "DO", "FIX" + "ME", "HA" + "CK", "X" + "XX"].join("|")})\\b`,
     );
@@ -91,8 +91,8 @@ function findLines(path: string, matches: (line: string) => boolean): readonly s
 }
 
 /**
- * Returns the numeric limits in a file that have no comment on their line, above it, or above their
- * group of adjacent limits.
+ * Returns the undocumented numeric limits in a file. A comment counts if it is on the limit's line,
+ * directly above the limit, or above a group of adjacent limits.
  */
 function findUndocumentedLimits(path: string): readonly string[] {
   const all = readProjectFile(path).split("\n");

@@ -15,8 +15,8 @@ export function findCycles(
 }
 
 /**
- * Returns the transitive imports of a file. They include the file itself only if it is part of a
- * cycle.
+ * Returns the transitive imports of a file. The result includes the file itself only if the file is
+ * part of an import cycle.
  */
 function getTransitiveImports(
   file: string,

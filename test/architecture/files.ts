@@ -6,7 +6,10 @@ import { fileURLToPath } from "node:url";
 /** The project's root directory, without a trailing slash. */
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** Returns the sorted, root-relative paths of all files that git tracks or does not ignore. */
+/**
+ * Returns all files that git tracks, plus the untracked files that are not ignored. The paths are
+ * sorted and relative to the project root.
+ */
 export function listProjectFiles(): readonly string[] {
   const listed = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], {
     cwd: ROOT,

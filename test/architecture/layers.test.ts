@@ -40,19 +40,19 @@ describe("imports", () => {
     assert.deepEqual(violations, []);
   });
 
-  it("form no cycle of files, even through types", () => {
+  it("form no cycle between files, even when type-only imports are counted", () => {
     const files = listProjectFiles().filter((path) => /\.(ts|mjs)$/.test(path));
     assert.deepEqual(findCycles(new Map(files.map((path) => [path, listLocalImports(path)]))), []);
   });
 });
 
 describe("the import checks", () => {
-  it("detect cycles", () => {
+  it("detect an import cycle", () => {
     const imports = { a: ["b"], b: ["c", "d"], c: ["a"], d: ["e"], e: [], f: ["f"] };
     assert.deepEqual(findCycles(new Map(Object.entries(imports))), [["a", "b", "c"], ["f"]]);
   });
 
-  it("detect forbidden imports", () => {
+  it("detect an import that the module table forbids", () => {
     assert.equal(checkImport("src/lib/util/x.ts", "../../server/index.ts").length, 1);
     assert.equal(checkImport("src/server/x.ts", "../cluster/raft/driver.ts").length, 1);
     assert.equal(checkImport("src/server/x.ts", "../../test/support/until.ts").length, 1);

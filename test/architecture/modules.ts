@@ -12,7 +12,7 @@ export const LAYERS = [
   "ui",
 ];
 
-/** Modules that every module except the UI may import, file by file. */
+/** Shared modules. Any module except the UI may import their files directly. */
 export const BASE_MODULES = ["lib/util", "lib/template"];
 
 /** The other modules that each module may import. Imports go through the module's `index.ts`. */

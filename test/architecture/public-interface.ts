@@ -13,7 +13,7 @@ const ts = createRequire(join(ROOT, "package.json"))("typescript") as typeof Typ
 
 export function listRoutes(routes: readonly Route[]): readonly string[] {
   return routes.flatMap(({ method, path, parameters }) => {
-    // The names of path parameters are not visible to clients.
+    // Strip the names of path parameters, because clients never see them.
     const route = `route ${method} ${path.replace(/([:*])\w+/g, "$1")}`;
     return [
       route,

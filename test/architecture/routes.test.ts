@@ -1,16 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-// Imported by file, because the module's index.ts does not export the route table.
+// The route table is imported directly from its file, because the module's index.ts does not export
+// it.
 import type { Parameter, Route } from "../../src/api/consul/route.ts";
 import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { assertGeneratedSection } from "./golden.ts";
 
-describe("the routes of the HTTP API", () => {
+describe("the HTTP API routes", () => {
   it("match the generated reference in docs/http-api.md", () => {
     assertGeneratedSection("docs/http-api.md", renderPage(ROUTES));
   });
 
-  it("each document their purpose, responses and parameters", () => {
+  it("all have a documented purpose, responses and parameters", () => {
     const undocumented = ROUTES.filter(
       ({ description, responses, parameters }) =>
         description === "" ||

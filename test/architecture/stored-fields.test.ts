@@ -7,7 +7,7 @@ import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "../../src/server/state/object
 import { readProjectFile } from "./files.ts";
 import { listStoredFields } from "./stored-fields.ts";
 
-/** The fields of released versions: path to log version. */
+/** Maps the path of each released field to the log version that introduced it. */
 const RELEASED: ReadonlyMap<string, number> = new Map(
   readProjectFile("test/architecture/released-fields.txt")
     .split("\n")
@@ -20,7 +20,10 @@ const getRoot = (path: string): string => path.slice(0, path.indexOf("/"));
 const covers = (parent: string, path: string): boolean =>
   path === parent || path.startsWith(`${parent}.`) || path.startsWith(`${parent}=`);
 
-/** Returns the newest version that the field, one of its parents or its command declares. */
+/**
+ * Returns the log version that a field requires. This is the highest version declared for the field
+ * itself, its parent fields or its command.
+ */
 function declaredVersion(path: string): number {
   const ofFields = Object.entries(FIELD_VERSIONS).flatMap(([parent, [since]]) =>
     covers(parent, path) ? [since] : [],
@@ -40,7 +43,7 @@ describe("versions of stored commands and fields", () => {
     fields = listStoredFields();
   });
 
-  it("declares an unreleased version for every new command and field", () => {
+  it("requires every new command and field to declare a version that is not released yet", () => {
     const undeclared = fields.filter(
       (path) => !RELEASED.has(path) && declaredVersion(path) <= LAST_RELEASED,
     );

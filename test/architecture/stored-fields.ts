@@ -7,7 +7,10 @@ import { ROOT } from "./files.ts";
 
 const ts = createRequire(join(ROOT, "package.json"))("typescript") as typeof TypeScript;
 
-/** Returns the path of every stored field, in the notation of `FIELD_VERSIONS`, from the types. */
+/**
+ * Derives the path of every stored field from the TypeScript types. The paths use the notation of
+ * `FIELD_VERSIONS`.
+ */
 export function listStoredFields(): readonly string[] {
   const file = join(ROOT, "test/architecture/stored-types.ts");
   const program = ts.createProgram([file], {
@@ -48,7 +51,8 @@ export function listStoredFields(): readonly string[] {
   };
 
   for (const root of checker.getPropertiesOfType(checker.getTypeAtLocation(declaration))) {
-    // Servers store orchestrator and ACL rows as they are, but reject unknown values elsewhere.
+    // Servers store orchestrator and ACL rows without validating their values. In all other data,
+    // servers reject unknown values.
     const isOpaque = OBJECT_TABLE_NAMES.some((name) => name === root.name);
     visit(checker.getTypeOfSymbol(root), `${root.name}/`, !isOpaque);
   }

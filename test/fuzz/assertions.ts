@@ -1,6 +1,9 @@
 import { inspect, isDeepStrictEqual } from "node:util";
 
-/** Like `assert.deepEqual`, which takes seconds to format its message for large values. */
+/**
+ * Asserts deep equality and truncates the values in the failure message. `assert.deepEqual` would
+ * take seconds to format large values.
+ */
 export function assertSame(actual: unknown, expected: unknown, what: string): void {
   if (!isDeepStrictEqual(actual, expected))
     throw new Error(`${what}: got ${formatValue(actual)}, expected ${formatValue(expected)}`);

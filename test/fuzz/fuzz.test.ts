@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { checkSamples, formatInput, fuzz } from "./fuzz.ts";
 import { TARGETS } from "./targets.ts";
 
-/** Inputs per target. `npm run fuzz` continues with other seeds for any duration. */
+/** The number of inputs per target. Use `npm run fuzz` to try more seeds for a longer time. */
 const INPUTS = 1_500;
 const SLOW_PARSERS_MS = 1_000;
 

@@ -47,7 +47,7 @@ const gossip: FuzzTarget = {
   },
 };
 
-/** Gossip streams (TCP), read in one chunk and in two. */
+/** Fuzzes gossip streams (TCP). Each input is read once as a single chunk and once split in two. */
 const streams: FuzzTarget = {
   name: "gossip-stream",
   samples: decodeHexRows(exchanges.exchanges.map(({ request }) => request)),
@@ -90,7 +90,10 @@ const msgpack: FuzzTarget = {
   },
 };
 
-/** DNS queries. Plain names must match what an independent library decodes. */
+/**
+ * Fuzzes DNS queries. Names without special characters must decode the same as in an independent
+ * library.
+ */
 const dns: FuzzTarget = {
   name: "dns",
   samples: [
@@ -131,8 +134,8 @@ const state: FuzzTarget = {
 };
 
 /**
- * Snapshot archives that users restore. The inner tar is mutated, because invalid gzip would be
- * rejected before reaching the parser.
+ * Fuzzes the snapshot archives that users restore. The tar data is mutated before compression,
+ * because invalid gzip data would never reach the parser.
  */
 const archive: FuzzTarget = {
   name: "snapshot-archive",

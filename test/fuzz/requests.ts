@@ -26,7 +26,7 @@ import type { FuzzTarget } from "./fuzz.ts";
 
 const table = new RouteTable(ROUTES);
 
-/** HTTP request targets, and complete requests on the fast path. */
+/** Fuzzes HTTP request targets and the fast-path parser for complete requests. */
 const targets: FuzzTarget = {
   name: "http-target",
   samples: [

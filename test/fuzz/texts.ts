@@ -22,8 +22,8 @@ import { assertSame, tryParse } from "./assertions.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 
 /**
- * Must agree with `JSON.parse`, except for integers above 2^53, lone surrogates and very deep
- * nesting.
+ * Fuzzes the JSON parser. It must agree with `JSON.parse`, except for integers above 2^53, lone
+ * surrogates and very deep nesting.
  */
 const json: FuzzTarget = {
   name: "json",

@@ -26,7 +26,7 @@ class CertificateWorld {
   isManagerUp = true;
   issued = 0;
   #identity: AgentIdentity | undefined;
-  /** Signing runs on real threads, so virtual time stops until it is done. */
+  /** Signing runs on real threads, so pause virtual time until signing completes. */
   #signing: Promise<unknown> | undefined;
 
   private constructor(lifetimeMs: number) {

@@ -27,7 +27,8 @@ export function isConverged(
     return false;
   return leader.configuration.servers.every(({ id }) => {
     const server = servers.find((one) => one.id === id);
-    // The server was replaced while a request to re-add it was in flight.
+    // Ignore a member that no longer exists. This happens if a server is replaced while a request
+    // to re-add it is in flight.
     if (server === undefined) return true;
     const status = server.raft?.status();
     return (

@@ -18,8 +18,8 @@ export interface FaultProfile {
   readonly partitionEveryMs: number;
   readonly partitionMs: readonly [number, number];
   /**
-   * Interval between crashes, the downtime, and the fraction that are power losses (peers are not
-   * notified).
+   * These fields set the interval between crashes, the downtime, and the fraction of crashes that
+   * are power losses. A power loss does not notify peers.
    */
   readonly crashEveryMs: number;
   readonly downMs: readonly [number, number];
@@ -108,7 +108,7 @@ export function generateFaultProfile(seed: number): FaultProfile {
   };
 }
 
-/** Returns whether the profile has no faults that delay responses. */
+/** Returns true if none of the profile's faults can delay a response. */
 export function isDelayFree(weather: FaultProfile): boolean {
   const faults = [
     weather.lossRate,

@@ -18,7 +18,7 @@ export interface FaultTarget {
   crash(powerLoss: boolean): void;
   /** Restarts the server gracefully. No-op if it is down. */
   restart(): void;
-  /** Breaks one of its connections, if it has any. */
+  /** Breaks one of the server's connections, if it has any. */
   reset(): void;
 }
 
@@ -120,7 +120,10 @@ export class FaultInjector {
     });
   }
 
-  /** Picks a nonempty random subset of hosts, leaving at least one out if there are several. */
+  /**
+   * Picks a random nonempty subset of the hosts. If there are several hosts, the subset never
+   * includes all of them.
+   */
   #someHosts(): readonly string[] {
     const hosts = this.#targets.map((target) => target.host);
     const count = 1 + this.#random.int(Math.max(1, hosts.length - 1));

@@ -9,8 +9,8 @@ interface World {
 const CONVERGE_WITHIN_MS = 30_000;
 
 /**
- * Runs seeds from 1 and returns the first invariant violation, or `undefined`. Rethrows other
- * errors.
+ * Runs consecutive seeds, starting at 1, and returns the first invariant violation or `undefined`.
+ * Errors that are not violations are rethrown.
  */
 export async function firstFailure(plan: {
   readonly seeds: number;

@@ -1,10 +1,11 @@
 import { seedTests } from "./seeds.ts";
 
-// Both seeds exposed false positives in the simulation itself.
+// These regression seeds exposed false positives caused by bugs in the simulation itself.
 seedTests("server", [
-  // An overwritten entry held the same command as the committed entry at that index, which had
-  // already been compacted.
+  // An overwritten entry contained the same command as the committed entry at its index. The
+  // committed entry had already been compacted.
   { seed: 50_727, servers: 3, stormMs: 8_000 },
-  // A removal sent to a stopping server was counted as successful, and the target was wiped.
+  // A removal request sent to a stopping server was wrongly counted as successful, so the server to
+  // be removed was wiped.
   { seed: 51_136, servers: 3, stormMs: 8_000 },
 ]);

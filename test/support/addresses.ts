@@ -12,8 +12,8 @@ const LOOPBACK_PREFIX = process.env["KVORUM_TEST_LOOPBACK"];
  */
 const CLAIM_PORT = 8299;
 /**
- * Claims are held until this process exits, so that a restarted agent finds its addresses still
- * free.
+ * The listeners that reserve address ranges for this process. They stay open until the process
+ * exits, so that a restarted agent can bind its addresses again.
  */
 const claims: Server[] = [];
 

@@ -109,7 +109,7 @@ export class Api {
 
   /**
    * Writes a key, retrying during a leader change. Conditional writes (`cas`, `acquire`, `release`)
-   * are not retried, because a retry could change their result.
+   * are not retried, because a retry could return a different result.
    */
   async put(key: string, value: string | Uint8Array, query = ""): Promise<boolean> {
     const outgoing = ["PUT", `/v1/kv/${key}${query}`, { body: value }] as const;

@@ -1,9 +1,9 @@
 import type { ServerProcess } from "./server-process.ts";
 
 /**
- * Gossip settings that detect a failed node within a second or two. In a small pool, four
- * retransmissions occasionally miss a node, which then waits a minute for the next push/pull sync.
- * The higher `retransmit_mult` prevents that.
+ * Gossip settings that detect a failed node within two seconds. `retransmit_mult` is raised because
+ * four retransmissions occasionally miss a node in a small pool, and that node would wait a minute
+ * for the next push/pull sync.
  */
 const QUICK = {
   probe_interval: "200ms",

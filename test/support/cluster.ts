@@ -95,7 +95,8 @@ export class Cluster implements AsyncDisposable {
       ...this.servers.map(({ address }) => `-retry-join=${address}`),
     ];
     first.start(flags);
-    // a Consul server that finds no peer waits 30 s before it retries
+    // Wait for the first server, because a Consul server that finds no peer waits 30 s before
+    // retrying.
     if (getProgramFamily(this.#program) === "consul") await first.waitForHttp();
     for (const server of others) server.start(flags);
     await this.waitForVoters();
@@ -130,7 +131,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Waits for a leader that both a majority of the running servers and the leader itself report.
+   * Waits until a majority of the running servers report the same leader and that server also
+   * considers itself the leader.
    */
   leader(timeoutMs = 60_000): Promise<ServerProcess> {
     return this.#leaderAmong(this.running, timeoutMs);
@@ -178,8 +180,8 @@ export async function getVoterIds(server: ServerProcess): Promise<readonly strin
 }
 
 /**
- * Adds `joining`, a running server with an empty log, to the cluster through `by`. It becomes a
- * voter after catching up.
+ * Adds the server `joining` to the cluster by sending a request to the server `by`. The joining
+ * server must be running with an empty log, and becomes a voter after catching up.
  */
 async function addServer(by: ServerProcess, joining: ServerProcess): Promise<void> {
   await until(`${joining.name} is added to the cluster`, async () => {

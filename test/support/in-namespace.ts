@@ -11,8 +11,9 @@ const PREPARE =
   'mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && exec "$@"';
 
 /**
- * Runs a test file again in private network, mount and PID namespaces, where `define` declares its
- * tests. They can change devices and firewall rules freely, and all their processes end with them.
+ * Re-runs a test file in private network, mount and PID namespaces, and calls `define` there to
+ * declare the tests. The tests can change devices and firewall rules freely. All processes in the
+ * namespaces are killed when the tests end.
  */
 export function inNamespace(
   title: string,

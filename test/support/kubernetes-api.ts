@@ -44,7 +44,7 @@ export class TestApi implements AsyncDisposable {
   #host = "127.0.0.1";
   #port = 0;
 
-  /** Returns only a client, for the API of a running agent. */
+  /** Creates a client for the Kubernetes API of an agent that is already running. */
   static connect(server: string, ca: string, token: string): TestApi {
     const api = new TestApi();
     const { hostname, port } = new URL(server);

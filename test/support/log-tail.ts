@@ -4,8 +4,8 @@ interface LogSource {
   readonly name: string;
   tail(): string;
   /**
-   * The log tail captured before the log was deleted. It is printed only if the test running at
-   * that time fails.
+   * The tail of the log, saved before the log file was deleted. It is printed only if the test that
+   * deleted the file fails.
    */
   last: string | undefined;
 }
@@ -20,13 +20,17 @@ export function printLogOnFailure(key: string, name: string, tail: () => string)
   logSources.set(key, { name, tail, last: undefined });
 }
 
-/** Captures the tail of a log until the current test ends. Call it before the log is deleted. */
+/**
+ * Saves the tail of a log so that it can be printed if the current test fails. Call this before
+ * deleting the log.
+ */
 export function captureLogTail(key: string): void {
   const source = logSources.get(key);
   if (source !== undefined) source.last = source.tail();
 }
 
-// Benchmarks import this module too, and registering a hook would start the test runner there.
+// Register the hook only under the test runner. Benchmarks also import this module, and a hook
+// would start the test runner in them.
 if (process.env["NODE_TEST_CONTEXT"] !== undefined) {
   afterEach((t) => {
     if ("passed" in t && !t.passed)

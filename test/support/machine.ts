@@ -64,7 +64,10 @@ export class Machine {
     return this.#program;
   }
 
-  /** Starts the process and waits until the agent is running, which may mean locked. */
+  /**
+   * Starts the process and waits until the agent is running. The agent may still be locked when
+   * this returns.
+   */
   async start(): Promise<void> {
     const offset = this.#program?.log().length ?? 0;
     const program = this.spawn();

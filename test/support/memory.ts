@@ -8,7 +8,8 @@ export const MIB = 1024 * 1024;
 
 /** Returns the bytes that this process keeps alive, on the heap and in buffers. */
 export function liveBytes(): number {
-  // Buffers are freed in the background after one collection; the next one waits for that.
+  // A garbage collection frees buffers in the background. Collect twice, because the second
+  // collection waits for that work.
   collectGarbage();
   collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();

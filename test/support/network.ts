@@ -157,7 +157,7 @@ export class Network implements Disposable {
   heal(): void {
     for (const { namespace } of this.hosts) {
       run("nsenter", `--net=/run/netns/${namespace}`, iptables() ?? "", "-w", "-F", "INPUT");
-      // fails harmlessly if there is no qdisc
+      // This command fails harmlessly if the device has no qdisc.
       if (hasNetem())
         spawnSync("ip", ["netns", "exec", namespace, "tc", "qdisc", "del", "dev", "eth0", "root"]);
     }
@@ -184,7 +184,8 @@ export class Network implements Disposable {
     for (const name of [...this.hosts.map(({ namespace }) => namespace), `${this.#tag}-sw`]) {
       if (existsSync(`/run/netns/${name}`)) run("ip", "netns", "del", name);
     }
-    // the kernel may already have removed it with its peer
+    // Ignore errors, because the kernel deletes this veth device when the namespace with its other
+    // end is deleted.
     spawnSync("ip", ["link", "del", `${this.#tag}o`]);
   };
 

@@ -13,13 +13,14 @@ import { cannotRun } from "./missing.ts";
  * that release.
  */
 export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
-/** The releases that have an orchestrator. The later one writes log version 2. */
+/** The earlier releases that include an orchestrator. The newer of the two writes log version 2. */
 export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45"] as const;
 export type OldBuild = (typeof OLD_BUILDS | typeof ORCHESTRATOR_BUILDS)[number];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
-// The build contains V8 code caches and native modules, so each Node version has its own.
+// Each Node version has a separate cache, because a build contains V8 code caches and native
+// modules.
 const CACHE = join(CACHE_HOME, "kvorum", "old-builds", `node-${process.versions.node}`);
 
 const run = promisify(execFile);

@@ -21,7 +21,10 @@ const DROP_PRIVILEGES = isRoot
     ]
   : [];
 
-/** A dev agent and a shell, both without root. If the tests run as root, they run as `nobody`. */
+/**
+ * A dev agent and a shell that run without root privileges. If the tests run as root, the agent and
+ * the shell run as the user `nobody`.
+ */
 export class OrdinaryUser implements AsyncDisposable {
   readonly uid = isRoot ? NOBODY : (process.getuid?.() ?? 0);
   readonly #home = createTempDirectory("user");
@@ -32,7 +35,8 @@ export class OrdinaryUser implements AsyncDisposable {
   /** Starts the agent as `npm start` does, with additional flags. */
   async start(...flags: readonly string[]): Promise<void> {
     const home = this.#home;
-    // The checkout and Node may be in a directory that only root can enter.
+    // Copy the build and the Node binary, because the originals may be in a directory that only
+    // root can read.
     for (const name of ["bin", "dist", "package.json"])
       cpSync(join(ROOT, name), join(home, name), { recursive: true });
     execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);

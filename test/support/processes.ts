@@ -56,7 +56,7 @@ export interface StartOptions {
   readonly namespace?: string | undefined;
 }
 
-/** A child process. It is killed when this process exits for any reason. */
+/** A child process that is killed when the test process exits for any reason. */
 export class RunningProgram {
   readonly exited: Promise<{ readonly code: number | null; readonly signal: string | null }>;
   readonly #child: ChildProcess;
@@ -135,7 +135,8 @@ export class RunningProgram {
   cpuTimeMs(): number {
     const fields = readFileSync(`/proc/${this.pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
     const total = (Number(fields[11]) + Number(fields[12])) * 10; // a clock tick is 10 ms
-    // only the process total includes threads that have exited
+    // Read the total for the whole process, because per-thread counters omit threads that have
+    // exited.
     return Math.max(total, getThreadCpuTimeMs(this.pid));
   }
 }

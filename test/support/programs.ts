@@ -12,8 +12,7 @@ const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const PROGRAM = process.env["KVORUM_TEST_PROGRAM"] ?? join(ROOT, "bin", "kvorum");
 
 /**
- * Determines how a program forms a cluster: `kvorum` through the operator API, `consul` through
- * gossip.
+ * Determines how a program forms a cluster. Kvorum uses the operator API, and Consul uses gossip.
  */
 export type ProgramFamily = "kvorum" | "consul";
 
@@ -35,8 +34,9 @@ export function findPeerProgram(path: string): string | undefined {
 }
 
 /**
- * Returns the path of a current release that scripts/peers installs, or `undefined` if it is not
- * installed. `name` is its directory, such as `compose`, and `program` is its executable.
+ * Returns the path of a third-party program whose current release scripts/peers installs, or
+ * `undefined` if it is missing. `name` is the installation directory, such as `compose`, and
+ * `program` is the executable's name.
  */
 export function findCurrentProgram(name: string, program = name): string | undefined {
   const full = join(PEERS, "current", name, "bin", program);

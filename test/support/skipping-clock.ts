@@ -12,8 +12,8 @@ interface Timer {
 }
 
 /**
- * Time to fast-forward on each poll. It is small enough for in-process requests to finish well
- * before they time out.
+ * The time to fast-forward on each poll. The step is small enough that in-process requests finish
+ * well before they time out.
  */
 const STEP_MS = 250;
 

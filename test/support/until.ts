@@ -3,8 +3,8 @@ export function sleep(ms: number): Promise<void> {
 }
 
 /**
- * Default timeout. It is generous because a machine may be slow or stall, and it costs nothing when
- * the condition holds quickly.
+ * The default timeout. It is long because a machine may be slow or stall, and a long timeout does
+ * not slow down a passing test.
  */
 const DEFAULT_TIMEOUT_MS = 90_000;
 

@@ -34,8 +34,8 @@ export interface CrowdResponse {
 /** Number of agents that join concurrently. */
 const JOINERS = 64;
 /**
- * First host number for agents, above those of the servers. Agents can share an address by using
- * different ports.
+ * Last octet of the first agent's IP address. Lower values are reserved for the servers. Several
+ * agents can share an address by using different ports.
  */
 const FIRST_HOST = 10;
 const HOSTS = 200;

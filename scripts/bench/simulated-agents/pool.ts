@@ -24,8 +24,8 @@ const SERVER_PORT = 8301;
 /** Advertised protocol versions: memberlist 1 to 5 (current 2) and Serf 2 to 5 (current 4). */
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 /**
- * Transmissions of each broadcast per server. A real pool retransmits more often, in the same
- * number of datagrams.
+ * Number of times each broadcast is sent to each server. A real pool retransmits more often, but
+ * sends the same total number of datagrams.
  */
 const RETRANSMITS = 4;
 /** Number of batches into which each probe interval is divided. */
@@ -47,7 +47,8 @@ interface PoolServer {
   /** Broadcasts still to be sent to this server. */
   readonly news: BroadcastQueue;
   /**
-   * Rises when the server refutes a suspicion. Servers ignore suspicions of an older incarnation.
+   * The server's incarnation number, which increases when the server refutes a suspicion. Servers
+   * ignore suspicions that carry an older incarnation number.
    */
   incarnation: number;
 }
@@ -130,8 +131,8 @@ export class CrowdPool {
   }
 
   /**
-   * Sends a member's state and receives the server's. The answer is not decoded: the members know
-   * each other already.
+   * Sends a member's state to a server. The server's response is discarded, because the simulated
+   * members already know each other.
    */
   async #introduce(server: Address, state: PushPull): Promise<void> {
     const { compress, keyring } = this.#deps;
@@ -177,7 +178,8 @@ export class CrowdPool {
       case "dead": {
         const accused = this.#byName.get(message.node);
         if (accused?.alive !== true) return this.#forward(message, from);
-        // A server gossips one suspicion to many members, and it is refuted only once.
+        // A server gossips the same suspicion to many members. Skip it if it has already been
+        // refuted.
         if (message.incarnation < accused.incarnation) return;
         accused.incarnation = message.incarnation + 1;
         return this.#forward({ kind: "alive", ...toNodeFields(accused), node: accused.name });
@@ -250,7 +252,10 @@ export class CrowdPool {
     member.transport.send(to.address, [encodeMessage(ping)], true);
   }
 
-  /** Sends each server as many datagrams as it sends itself, as in a real pool. */
+  /**
+   * Sends gossip to the servers. As in a real pool, each server receives as many datagrams as it
+   * sends.
+   */
   #gossip(): void {
     for (const { address, news } of this.#servers) {
       for (let sent = 0; sent < LAN_TIMING.gossipNodes; sent++) {
@@ -261,8 +266,8 @@ export class CrowdPool {
   }
 
   /**
-   * Probes one random target from each member of the next batch. Suspects targets that do not
-   * respond within the interval.
+   * Makes each member in the next batch probe one random target. A target that does not respond
+   * within the probe interval is marked as suspect.
    */
   #probe(): void {
     this.#turn = (this.#turn + 1) % PROBE_BATCHES;

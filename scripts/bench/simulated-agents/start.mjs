@@ -1,5 +1,5 @@
-// Bundles and runs the simulated agents. Unbundled, they would use more CPU than real agents and
-// slow down the servers on the same machine.
+// Bundles and runs the simulated agents. Without bundling, the simulated agents would use more CPU
+// than real agents and slow down the servers on the same machine.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, stop } from "esbuild";

@@ -87,7 +87,7 @@ export class SwarmRun implements AsyncDisposable {
       directory,
     );
     await until("the swarm is initialized", () => run.get("swarm"));
-    // The servers are nodes too, and run no containers.
+    // The servers are also swarm nodes. Drain them so that no tasks are scheduled on them.
     await until("all servers are drained", async () => {
       const nodes = await run.nodes();
       for (const { ID, Version, Spec } of nodes.filter(
@@ -102,7 +102,7 @@ export class SwarmRun implements AsyncDisposable {
     return run;
   }
 
-  /** Appends a line to `bench.log`, with the time that relates it to the other logs. */
+  /** Appends a line to `bench.log`, with a timestamp for correlating it with the other logs. */
   log(line: string): void {
     appendFileSync(join(this.#directory, "bench.log"), `${new Date().toISOString()} ${line}\n`);
   }
@@ -191,7 +191,7 @@ export class SwarmRun implements AsyncDisposable {
     return () => leader.start();
   }
 
-  /** Memory of the largest server, in bytes. */
+  /** Memory usage of the server that uses the most memory, in bytes. */
   memory(): number {
     return Math.max(...this.#cluster.running.map(({ process }) => process.memory()));
   }

@@ -151,8 +151,8 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /**
-   * Loads the configured and persisted registrations, then starts anti-entropy. Rejects with
-   * `config` for definition errors that are also fatal in Consul.
+   * Loads the configured and persisted registrations, then starts anti-entropy. Rejects with a
+   * `config` error if a definition has an error that would also stop Consul from starting.
    */
   static async start(options: LocalAgentOptions): Promise<LocalAgent> {
     const agent = new LocalAgent(options);
@@ -255,7 +255,10 @@ export class LocalAgent implements AsyncDisposable {
     return this.#registrar.registerService(definition, { source: "remote", ...options });
   }
 
-  /** Reports whether the task runner registered a service; `undefined` if that was not recorded. */
+  /**
+   * Reports whether the service was registered by the task runner. Returns `undefined` if the
+   * service's origin was not recorded.
+   */
   isTask(id: string): boolean | undefined {
     return this.#registrar.isTask(id);
   }
@@ -351,8 +354,9 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /**
-   * Compiles a check filter. Consul 1.8.7 detects non-syntax errors only during evaluation, so they
-   * are ignored if there are no checks and have a shorter message otherwise.
+   * Compiles a check filter. Consul 1.8.7 detects errors other than syntax errors only when it
+   * evaluates the filter. To match Consul, this method ignores such errors if there are no checks,
+   * and otherwise throws them with a shorter message.
    */
   #compileCheckFilter(expression: string, hasChecks: boolean): FilterPredicate<Check> | undefined {
     try {

@@ -27,15 +27,15 @@ export interface AntiEntropyOptions {
   readonly members: () => number;
   readonly intervalMs: number;
   /**
-   * Returns the token for services and checks that were registered without one. If it is empty, the
-   * agent token is used.
+   * Returns the token for services and checks that were registered without a token. An empty result
+   * means that the agent token is used.
    */
   readonly serviceToken: (
     registering?: { readonly serviceId: string } | { readonly checkId: string },
   ) => string;
   /**
    * Removes the local state and files of a service or check that was permanently removed from the
-   * catalog. The other ID is empty.
+   * catalog. Only one of `serviceId` and `checkId` is set.
    */
   readonly drop: (target: {
     readonly serviceId: string;
@@ -44,9 +44,12 @@ export interface AntiEntropyOptions {
 }
 
 /**
- * `full`: the initial full sync is about to run. \n`partial`: local changes are written
- * immediately. The next full sync runs after the interval, or soon after a server joins. \n`retry`:
- * a full sync failed. It is retried after a delay, or soon after a server joins.
+ * `full`: the initial full sync is about to run.
+ *
+ * `partial`: local changes are written immediately. The next full sync runs after the interval, or
+ * soon after a server joins.
+ *
+ * `retry`: a full sync failed. It is retried after a delay, or soon after a server joins.
  */
 export type SyncState = "full" | "partial" | "retry";
 
@@ -67,13 +70,13 @@ export class AntiEntropy implements Disposable {
   /** Whether a full sync became due during the current sync. */
   #fullDue = false;
   /**
-   * Whether a server joined or a leader was elected during the current sync, which may have started
-   * too early to see the effect.
+   * Whether a server joined or a leader was elected during the current sync. If so, the sync may
+   * have read outdated catalog data.
    */
   #serverUpDuringSync = false;
   /**
-   * Whether the next full sync must read from the leader, because a lagging server may not reflect
-   * the event that triggered it.
+   * Whether the next full sync must read from the leader. A lagging server may not yet have applied
+   * the change that triggered the sync.
    */
   #readFromLeader = false;
   #stopped = false;
@@ -201,8 +204,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Returns a random delay, so that the agents of a large pool do not all query the new server
-   * simultaneously. It is negligible in a small pool.
+   * Returns a random delay for the sync that follows a server join, so that the agents of a large
+   * pool do not all query the new server simultaneously. The delay is negligible in a small pool.
    */
   #splayMs(): number {
     const { members, platform } = this.#options;
@@ -331,8 +334,8 @@ export class AntiEntropy implements Disposable {
       return undefined;
     });
     if (removed === undefined) return this.#rewriteLostService(value.serviceId);
-    // The service was removed from the catalog. Register it again: the response indicates whether
-    // the local registration must be dropped too.
+    // The service was removed from the catalog. Register the service again, because the server's
+    // response to that request indicates whether the agent must also delete its local registration.
     if (removed.services.includes(value.serviceId))
       return this.#options.local.verifyRemoval({ serviceId: value.serviceId, checkId: "" });
     await this.#handleCheckResult(entry, removed);
@@ -418,8 +421,8 @@ export class AntiEntropy implements Disposable {
 }
 
 /**
- * Sends a request with the registration's token and, if it is denied, with the agent's token. The
- * registration's token may have expired or been deleted.
+ * Sends a request with the registration's token. If the request is denied, retries with the agent's
+ * token, because the registration's token may have expired or been deleted.
  */
 async function withAgentTokenFallback<T>(
   token: string,

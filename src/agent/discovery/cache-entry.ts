@@ -79,7 +79,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   /** Estimated memory of the request and the response. */
   bytes: number;
   readonly #onResize: (growthBytes: number) => void;
-  /** Time of the last successful or attempted authorization of the token. */
+  /** Time of the last attempt to authorize the token, whether or not the attempt succeeded. */
   #authorizedAt = 0;
   /** Whether the next query must return immediately, with the token's current permissions. */
   #mustReauthorize = false;
@@ -142,9 +142,9 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   }
 
   /**
-   * Resolves when a response has an index above `minIndex`, or after `waitMs` if any response is
-   * cached. A `minIndex` of 0 waits for the next response. Rejects with the backend's error if a
-   * query fails and either nothing is cached or `minIndex` is 0.
+   * Waits for a response with an index above `minIndex`, or for the next response if `minIndex` is
+   * 0. If a response is already cached, a wait with a nonzero `minIndex` ends after `waitMs`. A
+   * failed query rejects the promise only if nothing is cached or `minIndex` is 0.
    */
   next(minIndex: number, waitMs: number, onCancel: (cancel: () => void) => void): Promise<void> {
     return this.#wait(minIndex, minIndex > 0 ? waitMs : undefined, onCancel);
@@ -191,8 +191,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   }
 
   /**
-   * Starts a query unless one is in flight. When a blocking query's result is being reauthorized,
-   * `began` is the start time of that blocking query.
+   * Starts a query unless one is in flight. If the new query only reauthorizes the result of an
+   * earlier blocking query, `began` is the start time of the earlier query.
    */
   #fetch(
     began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#options.clock.now(),

@@ -55,7 +55,8 @@ function compareCheck(local: LocalState, theirs: LocalCheck): void {
     if (theirs.checkId !== SERF_CHECK_ID) local.markCheckOutOfSync(theirs.checkId);
     return;
   }
-  // With tag override enabled, the catalog's checks carry the externally set tags.
+  // With tag override enabled, the tags in the catalog may have been set externally, so a
+  // difference in tags is ignored.
   const tagsOverridable = local.service(own.serviceId)?.enableTagOverride === true;
   const sameTags = tagsOverridable || deepEqual(own.serviceTags, theirs.serviceTags);
   const sameOutput = own.output === theirs.output || local.isDeferred(theirs.checkId);

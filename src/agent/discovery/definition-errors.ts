@@ -20,9 +20,9 @@ export class ScriptsDisabledError extends KvorumError {
 export interface DefinitionFailure {
   readonly message: string;
   /**
-   * Whether the error aborts agent startup. As in Consul, these errors are not fatal: an unusable
-   * address, an invalid status, and a check for an unknown service (which may still be restored
-   * from disk).
+   * Whether the error aborts agent startup. As in Consul, startup continues after an unusable
+   * address, an invalid status, or a check that refers to an unknown service. Such a service may
+   * still be restored from disk.
    */
   readonly isFatal: boolean;
 }

@@ -17,9 +17,7 @@ export interface AgentService {
   readonly tags: readonly string[];
 }
 
-/**
- * A user event with the Lamport time at which it was received, or 0 if it has not been sent yet.
- */
+/** A user event and its Lamport timestamp. The timestamp is 0 until the event has been sent. */
 export interface UserEvent extends UserEventBody {
   readonly ltime: bigint;
 }

@@ -68,7 +68,8 @@ function run(
   { operation, key, relayFactor }: KeyringQuery,
 ): Promise<KeyQueryResult> {
   const options = { relayFactor };
-  // Members without encryption reject any key, so send a placeholder of a valid size.
+  // The query can only be sent with a key of a valid size. Without gossip encryption, members
+  // return the same error for every key, so an invalid key can be replaced with a placeholder.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
   switch (operation) {
     case "list":

@@ -50,13 +50,14 @@ export const NO_SERVER_RETRY_DELAY_MS = 3_000;
  */
 export const SERVER_JOIN_SYNC_JITTER_MS = 3_000;
 /**
- * Sync jitter window per pool member after a server joins. It shortens the window in small pools,
- * since a server easily handles 100 agents per second.
+ * After a server joins, agents spread their syncs over a window of at most this duration per pool
+ * member. Small pools thus get a short window, which is safe because a server easily handles 100
+ * agents per second.
  */
 export const SYNC_JITTER_PER_MEMBER_MS = 10;
 /**
- * Delay before another sync if a server joined during the current one. It keeps a burst of events
- * from causing a burst of queries.
+ * Delay before the next sync if a server joined during the current sync. The delay prevents a burst
+ * of joins from causing a burst of queries.
  */
 export const SERVER_JOIN_RESYNC_DELAY_MS = 1_000;
 /**
@@ -103,8 +104,8 @@ export const CACHE_FETCH_WAIT_MS = 600_000;
 /** Wait time for clients that do not specify one. */
 export const CACHE_DEFAULT_WAIT_MS = 300_000;
 /**
- * A blocking query that returns unchanged data within this time did not block, so the next one is
- * delayed.
+ * If a blocking query returns unchanged data within this time, the cache assumes that the query did
+ * not block and delays the next query.
  */
 export const CACHE_MIN_BLOCKING_TIME_MS = 100;
 export const CACHE_REFRESH_THROTTLE_MS = 1_000;

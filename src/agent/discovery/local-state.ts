@@ -17,11 +17,13 @@ interface Entry<T> {
   /** Whether the catalog's copy matches the local one. */
   readonly inSync: boolean;
   /**
-   * The removal cutoff (see `RemovalCutoffs`). If the entry was deregistered from the catalog after
-   * this time, the agent deletes it locally instead of re-registering it.
+   * The time after which a catalog deregistration applies to this entry (see `RemovalCutoffs`). If
+   * the entry was deregistered after this time, the agent deletes the entry locally instead of
+   * registering it again.
    *
-   * A new entry ignores all deregistrations, and a synced entry honors all of them. The value is an
-   * actual timestamp only if the entry was restored from disk or a catalog write got no response.
+   * For a new entry no deregistration applies, and for a synced entry every deregistration applies.
+   * The value is a real timestamp only if the entry was restored from disk or a catalog write got
+   * no response.
    */
   readonly heeds: number;
   /** Unix time in milliseconds. */
@@ -30,8 +32,8 @@ interface Entry<T> {
 export type ServiceEntry = Entry<LocalService>;
 export interface CheckEntry extends Entry<LocalCheck> {
   /**
-   * Start of the current run of critical results, or `undefined` if there is none since the check
-   * started.
+   * Time since which the check has been continuously critical, or `undefined` if it is not critical
+   * or has reported no result since it started.
    */
   readonly criticalSince: MonotonicMs | undefined;
   /** Recent status changes, oldest first. */
@@ -109,9 +111,9 @@ export class LocalState {
   }
 
   /**
-   * Adds or replaces a service. Pass the removal cutoff `heeds` only when restoring an existing
-   * registration. An unchanged service is written to the catalog again, in case it was deregistered
-   * there.
+   * Adds or replaces a service. Pass `heeds`, the time after which catalog deregistrations apply,
+   * only when restoring an existing registration. Even an unchanged service is synced again,
+   * because it may have been deregistered from the catalog.
    */
   setService(service: LocalService, token: string, heeds?: number): void {
     const registeredAt = heeds ?? this.#options.clock.wall();
@@ -266,8 +268,9 @@ export class LocalState {
   }
 
   /**
-   * Records that a catalog write started at `at` has an unknown outcome. The newly registered
-   * entries will be dropped if they were removed from the catalog after that time.
+   * Records that a catalog write has an unknown outcome. `at` is the time at which the write
+   * started. The agent will delete the new entries locally if they were deregistered from the
+   * catalog after that time.
    */
   markMaybeWritten(
     service: ServiceEntry | undefined,
@@ -286,7 +289,7 @@ export class LocalState {
     }
   }
 
-  /** Records that a service, and with it its checks, was removed from the catalog. */
+  /** Records that a service and its checks were removed from the catalog. */
   serviceRemoved(id: string): void {
     this.#removedServices.delete(id);
     for (const [checkId, { serviceId }] of this.#removedChecks)

@@ -49,7 +49,10 @@ export interface LocalAgentOptions {
    * empty, the backend uses the agent token.
    */
   readonly serviceToken?: () => string;
-  /** If not empty, replaces `serviceToken` for the definitions of configuration files. */
+  /**
+   * Returns the token for services and checks that are defined in configuration files. If the
+   * result is empty, `serviceToken` is used.
+   */
   readonly configFileToken?: () => string;
   readonly platform: Pick<Platform, "clock" | "random" | "network"> & {
     readonly files: Files;

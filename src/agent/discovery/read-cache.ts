@@ -145,8 +145,8 @@ export class ReadCache implements Disposable {
 }
 
 /**
- * Reports whether an entry is too old for the client. Entries that are refreshed in the background
- * never are.
+ * Reports whether an entry is too old for the client. Always returns false for an entry that is
+ * refreshed in the background.
  */
 function isTooOld(
   entry: CacheEntry<CachedMethod>,
@@ -159,8 +159,8 @@ function toCacheResult<M extends CachedMethod>(
   entry: CacheEntry<M>,
   hit: boolean,
 ): CacheResult<MethodResponse<M>> {
-  // The entry always has a response at this point. The response is `undefined` only if a prepared
-  // query does not exist.
+  // The entry's query has completed at this point, so the cast is safe. `undefined` is the valid
+  // response for a prepared query that does not exist.
   return { response: entry.response as MethodResponse<M>, hit, ageMs: entry.ageMs };
 }
 

@@ -90,7 +90,8 @@ export class Registrar {
     for (const check of [...requested.checks, ...(sidecar?.checks ?? [])])
       this.#assertScriptsAllowed(check, options.source);
     const connect = requested.connect && { native: requested.connect.native, sidecar: undefined };
-    // Add both synchronously, so that no other registration can take the sidecar's port.
+    // Add the service and its sidecar synchronously, so that no other registration can take the
+    // sidecar's port.
     const added = [this.#addService({ ...requested, connect }, { ...options, sidecar: false })];
     if (sidecar !== undefined) added.push(this.#addService(sidecar, { ...options, sidecar: true }));
     await Promise.all(added);
@@ -108,7 +109,10 @@ export class Registrar {
     await Promise.all(removed);
   }
 
-  /** Reports whether the task runner registered a service; `undefined` if that was not recorded. */
+  /**
+   * Reports whether the service was registered by the task runner. Returns `undefined` if the
+   * service's origin was not recorded.
+   */
   isTask(id: string): boolean | undefined {
     return this.#services.get(id)?.isTask;
   }
@@ -194,8 +198,8 @@ export class Registrar {
   }
 
   /**
-   * Restores the last update of a configured node-level TTL check for its remaining TTL. Service
-   * checks start over, as in Consul.
+   * Restores the last status of a node-level TTL check from the configuration. The status stays
+   * valid for the rest of its TTL. As in Consul, the status of a service's check is not restored.
    */
   #resume(report: RestoredTtlReport): void {
     const definition = this.#options.runs.definition(report.checkId);
@@ -283,8 +287,8 @@ export class Registrar {
   }
 
   /**
-   * Adds a service to the local state. `heeds`, the removal cutoff, is set if this is not a new
-   * registration.
+   * Adds a service to the local state. For an existing registration, `heeds` is the time after
+   * which catalog deregistrations apply.
    */
   #setService(
     definition: ServiceDefinition,
@@ -310,8 +314,8 @@ export class Registrar {
     });
     const { id } = service;
     const ids = resolveCheckIds(id, definition.checks);
-    // Capture the previous checks first, so that a check with a duplicate ID does not inherit the
-    // status of one added in this same call.
+    // Look up the existing checks before adding any. Otherwise, if the definition repeats a check
+    // ID, the second check would inherit the status of the first.
     const old = new Map(ids.map((checkId) => [checkId, local.check(checkId)]));
     definition.checks.forEach((check, at) => {
       const checkId = ids[at] ?? id;

@@ -30,7 +30,10 @@ export interface PersistedService {
   readonly checksAt: readonly number[];
 }
 
-/** A check that is not part of a persisted service: a definition or a maintenance marker. */
+/**
+ * A check that is stored in its own file instead of with a service. It is either a regular check or
+ * a maintenance-mode check.
+ */
 export type PersistedCheck =
   | { readonly kind: "check"; readonly definition: CheckDefinition; readonly at: number }
   | {

@@ -19,14 +19,14 @@ export interface RemoteExecOptions {
   readonly backend: Pick<Backend, "call">;
   readonly clock: Clock;
   /**
-   * `undefined` if the platform cannot run processes. Every job then reports the start-failure exit
-   * code.
+   * Runs the commands. If the platform cannot run processes, this is `undefined` and every job
+   * reports `REMOTE_EXEC_START_FAILED_CODE`.
    */
   readonly processes: Processes | undefined;
   readonly logger: Logger;
 }
 
-/** The KV location of a job and its results: under `prefix/session`. */
+/** Identifies the KV path, `prefix/session`, under which a job and its results are stored. */
 interface JobLocation {
   readonly prefix: string;
   readonly session: string;
@@ -41,9 +41,9 @@ interface Job {
 }
 
 /**
- * Runs `exec` jobs on this node. An event names a KV prefix and a session under which the job is
- * stored. The acknowledgement, output and exit code are written back as keys locked by the session,
- * so they are deleted with it. The key layout matches Consul.
+ * Runs `exec` jobs on this node. Each job is stored under a KV prefix and session that an event
+ * specifies. The agent writes the acknowledgement, output and exit code to keys that the session
+ * locks, so these keys are deleted when the session ends. The key layout matches Consul.
  */
 export class RemoteExec implements AsyncDisposable {
   readonly #options: RemoteExecOptions;
@@ -99,8 +99,8 @@ export class RemoteExec implements AsyncDisposable {
   }
 
   /**
-   * Reads the job. Tries a stale read first, since the client waits briefly before firing the
-   * event, and falls back to the leader.
+   * Reads the job with a stale read, and falls back to the leader. The stale read usually succeeds,
+   * because the client waits briefly between writing the job and firing the event.
    */
   async #readJob(location: JobLocation): Promise<Job | undefined> {
     const key = utf8ToByteString(posix.join(location.prefix, location.session, "job"));

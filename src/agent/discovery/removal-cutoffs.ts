@@ -14,8 +14,8 @@ interface CutoffEntry {
 export const NOTHING_REMOVED: RemovedCatalogIds = { services: [], checks: [] };
 
 /**
- * Returns the removal cutoffs to send with a registration, or `undefined` if no removal can apply
- * to it.
+ * Returns, for each entry of a registration, the time after which catalog deregistrations apply to
+ * the entry. Returns `undefined` if all entries ignore deregistrations.
  */
 export function buildRemovalCutoffs(
   service: CutoffEntry | undefined,
@@ -37,8 +37,8 @@ export function buildRemovalCutoffs(
 }
 
 /**
- * Reports whether a failed write may still have been applied. If so, the entry may have been in the
- * catalog and been removed since.
+ * Reports whether a failed catalog write may still have been applied. In that case, a missing
+ * catalog entry may have been written and then deregistered.
  */
 export function mayHaveBeenApplied(error: unknown): boolean {
   return (

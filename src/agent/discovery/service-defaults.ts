@@ -38,8 +38,8 @@ export function toLocalService(definition: ServiceDefinition, node: string): Loc
 }
 
 /**
- * Applies the default weights. Only a sidecar can have a passing weight of 0, because its weights
- * are not validated.
+ * Applies the default weights, and replaces a passing weight of 0 with 1. Only a sidecar definition
+ * can specify 0, because sidecar weights are not validated.
  */
 function withDefaultWeights(configured: ServiceDefinition["weights"]): LocalService["weights"] {
   return configured === undefined

@@ -54,8 +54,8 @@ export class TtlReports implements AsyncDisposable {
       at,
       writtenAt: shouldWrite ? at : last.writtenAt,
     });
-    // If the agent crashes, later updates may not have been written, so extend the expiry to cover
-    // them.
+    // Not every update is written to disk. Extend the stored expiry by the write interval, so that
+    // a crash does not make the check expire early.
     if (shouldWrite)
       await this.#registrationFiles.saveReport({
         checkId,

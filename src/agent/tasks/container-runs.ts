@@ -10,7 +10,10 @@ import {
 } from "../../model/index.ts";
 import type { RunId } from "./interfaces.ts";
 
-/** Returns a container's spec by name, by default the main one's. Throws `not-found`. */
+/**
+ * Returns the spec of the named container, or of the main container if no name is specified. Throws
+ * `not-found` if the container does not exist.
+ */
 export function findContainerSpec({ spec }: TaskRow, name: string | undefined): ContainerSpec {
   if (!name) return spec.ContainerSpec ?? {};
   const containers = listContainers(spec);
@@ -21,8 +24,9 @@ export function findContainerSpec({ spec }: TaskRow, name: string | undefined): 
 }
 
 /**
- * Returns the latest or the previous run of a container, or `undefined` for a task that is a single
- * container. Throws `not-found` if there is no such container or previous run.
+ * Returns the ID of a container's latest run, or of its previous run if `previous` is set. Returns
+ * `undefined` if the task is not supervised. Throws `not-found` if the container or the previous
+ * run does not exist.
  */
 export function selectRun(
   task: TaskRow,
@@ -31,7 +35,8 @@ export function selectRun(
 ): RunId | undefined {
   const name = getContainerName(findContainerSpec(task, container));
   const { state, restarts = 0, lastExit } = containers?.find((one) => one.name === name) ?? {};
-  // While a container waits for its restart, the run that has just ended is also the previous one.
+  // While a container is waiting to restart, the run that just ended counts as both the latest run
+  // and the previous run.
   const isAwaitingRestart = state === "waiting" && lastExit !== undefined;
   const number = previous && !isAwaitingRestart ? restarts - 1 : restarts;
   if (number < 0) throw new KvorumError("not-found", `Container ${name} has no previous run`);

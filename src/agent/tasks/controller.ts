@@ -28,7 +28,7 @@ export interface ControllerOptions {
   readonly registrations: TaskRegistrar;
   /** Whether a previous run of the agent may have advanced the task beyond its recorded status. */
   readonly isInherited: boolean;
-  /** Resolves once no removed task is still running in this task's slot. */
+  /** Resolves once all removed tasks that had the same slot as this task have stopped. */
   waitForSlot?(signal: AbortSignal): Promise<void>;
   /** Called on every status change. */
   onStatus(status: TaskStatus): void;
@@ -201,8 +201,8 @@ export class TaskController {
       case "stop": {
         await this.#drain();
         const info = await driver.stop(work).catch((error: unknown) => {
-          // If the task never started, ignore an unreachable engine so that its replacement is not
-          // delayed.
+          // If the task never started, ignore an unreachable engine, so that the replacement task
+          // is not delayed.
           if (this.#mayHaveStarted || !isTransient(error)) throw error;
           return undefined;
         });

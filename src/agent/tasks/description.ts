@@ -23,8 +23,8 @@ export interface DescriptionOptions {
   /** Whether this node runs process tasks. */
   readonly processes: boolean;
   /**
-   * Returns the capabilities that this node lacks, excluding engine outages, which `monitor`
-   * reports.
+   * Returns the capabilities that this node lacks. Docker Engine outages are not included, because
+   * `monitor` reports them.
    */
   missingCapabilities(): Promise<MissingCapabilities>;
   /** Returns the node's TLS info, or `undefined` if it has no certificate yet. */
@@ -52,7 +52,8 @@ export class NodeDescriber {
         const read = await this.#read();
         await pause(options.clock, read ? DESCRIPTION_INTERVAL_MS : RETRY_MAX_MS, wake.signal);
       }
-      // Tasks that wait for the description must not delay the agent's shutdown.
+      // Release the tasks that are waiting for the description, so that they do not delay the
+      // agent's shutdown.
       this.#resolveFirst();
     });
   }
@@ -111,10 +112,13 @@ export class NodeDescriber {
 
 const NO_PLUGINS = "Podman does not support network plugins; use Docker Engine";
 
-/** Shows in `node inspect` that the node runs process tasks. */
+/** The plugin entry that tells `node inspect` users that this node can run process tasks. */
 const PROCESS_RUNTIME = { Type: "Runtime", Name: "process" } as const;
 
-/** The plugin types of a node description, by the capability that a managed plugin declares. */
+/**
+ * Maps each capability that a managed plugin can declare to the plugin type shown in the node
+ * description.
+ */
 const PLUGIN_TYPES: ReadonlyMap<string, string> = new Map([
   ["logdriver", "Log"],
   ["networkdriver", "Network"],

@@ -8,13 +8,14 @@ export interface TaskErrorOptions {
 }
 
 /**
- * A task failure that repeating the step immediately cannot fix. Its message becomes the task's
- * error or, if the task retries such failures, the message of the waiting container.
+ * A task failure that an immediate retry cannot fix. The message becomes the task's error. If the
+ * task is configured to retry such failures, the message is shown in the status of the waiting
+ * container instead.
  */
 export class TaskError extends KvorumError {
   override readonly name = "TaskError";
   readonly reason: ContainerWaitReason;
-  /** Whether a secret, config or volume is missing that a later assignment may provide. */
+  /** Whether the task is missing a secret, config or volume. A later assignment may provide it. */
   readonly isWaitingForData: boolean;
 
   constructor(message: string, options: TaskErrorOptions = {}) {

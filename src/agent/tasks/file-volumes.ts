@@ -22,8 +22,8 @@ export class FileVolumes {
   }
 
   /**
-   * Brings all mounted volumes of a task up to date. A volume whose required data is missing stays
-   * as it is, and makes this reject with `TaskError` after the others are written.
+   * Updates all mounted volumes of a task. If required data is missing for a volume, leaves that
+   * volume unchanged, writes the remaining volumes, and then rejects with `TaskError`.
    */
   write(work: TaskAssignment, fields: TaskFields): Promise<void> {
     const { id } = work.task;
@@ -61,7 +61,8 @@ export class FileVolumes {
   #buildContent(work: TaskAssignment, volume: TaskVolume, fields: TaskFields): DirectoryContent {
     const { spec } = work.task;
     const canSetGroup = this.#files.fixedOwner === undefined;
-    // Every container has the group, and the parent directory keeps out the node's other users.
+    // Granting read access is safe: every container of the task belongs to the volume's group, and
+    // the parent directory blocks other users on the node.
     const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
     const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
     const files = (volume.Files ?? []).flatMap((source) =>
@@ -112,8 +113,8 @@ function normalizeFilePath(path: string): string {
 }
 
 /**
- * Lists the directories at which other mounts are nested in a volume. The engine cannot create
- * them, since the volume is read-only.
+ * Lists the mount points of other mounts that are nested in a volume. The engine cannot create
+ * these directories, because the volume is read-only.
  */
 function listMountPoints(spec: TaskSpec, name: string): readonly string[] {
   return listContainers(spec).flatMap(({ Mounts = [] }) => {

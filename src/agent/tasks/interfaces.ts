@@ -35,9 +35,15 @@ export interface TaskInstance {
   readonly address: string;
   /** 0 if the task has no port. */
   readonly port: number;
-  /** Whether the task has a health check, in which case it runs only while it is healthy. */
+  /**
+   * Whether the task has a health check. A task with a health check is stopped when it becomes
+   * unhealthy.
+   */
   readonly hasHealthCheck: boolean;
-  /** Whether the task may receive traffic. Absent if it always may while it runs. */
+  /**
+   * Whether the task is ready to receive traffic. If absent, the task is ready whenever it is
+   * running.
+   */
   readonly isReady?: boolean;
 }
 
@@ -125,7 +131,10 @@ export interface TaskSandbox {
   readonly id: string;
   /** Empty if the task uses the node's network. */
   readonly address: string;
-  /** The file of the network namespace from which `address` is reachable, if not the agent's. */
+  /**
+   * Path of the network namespace from which `address` is reachable. Unset if the address is
+   * reachable from the agent's own namespace.
+   */
   readonly namespace?: string | undefined;
   readonly ports: readonly PortConfig[];
 }
@@ -203,13 +212,16 @@ export interface TaskLifecycle {
   readonly lostReason?: string | undefined;
   /** Receives each new version of the assignment. */
   update?(work: TaskAssignment): void;
-  /** Sets the listener for changes that leave the task's state as it is. */
+  /**
+   * Sets the listener for progress updates that do not change the task's state, such as container
+   * restarts.
+   */
   observe?(listener: (progress: TaskProgress) => void): void;
 }
 
 /**
- * A runtime for containers or processes. Its steps act on the container that `TaskAssignment.run`
- * selects, or else on a task that is a single container.
+ * A runtime for containers or processes. Each step acts on the container that `TaskAssignment.run`
+ * selects. If `run` is unset, the step acts on the task's only container.
  */
 export interface TaskDriver extends TaskLifecycle {
   readonly sandboxes: SandboxDriver;

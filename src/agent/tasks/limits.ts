@@ -5,8 +5,8 @@
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 5_000;
 /**
- * Maximum time that a stopping task waits for deregistration, which would never finish without a
- * leader.
+ * Maximum time that a stopping task waits for deregistration. The limit is needed because
+ * deregistration cannot finish while there is no leader.
  */
 export const DEREGISTER_TIMEOUT_MS = 1_000;
 /** Delay before reporting an intermediate task state, which a later state usually supersedes. */
@@ -16,8 +16,8 @@ export const REPORT_MAX_STATUSES = 500;
 /** Default stop grace period. Matches `docker service create`. */
 export const STOP_GRACE_MS = 10_000;
 /**
- * Extra time beyond the grace period for the engine to stop a container, since it also waits for
- * its helper processes.
+ * Extra time that the engine gets to stop a container after the grace period. The engine needs it
+ * to wait for its own helper processes.
  */
 export const CONTAINER_STOP_TIMEOUT_MARGIN_MS = 30_000;
 /** Delay before retrying the creation of an attachable network. */
@@ -62,8 +62,9 @@ export const RECONCILE_INTERVAL_MS = 15_000;
 /** Timeout for an image pull. Allows for several gigabytes over a slow link. */
 export const PULL_TIMEOUT_MS = 3_600_000;
 /**
- * Port range for process tasks. It is below the ephemeral range, so that no outgoing connection
- * takes a port before the process binds it, and below the automatic ingress ports.
+ * Port range for process tasks. The range is below the ephemeral ports, so that an outgoing
+ * connection cannot take a port before the process binds it. It is also below the automatically
+ * assigned ingress ports.
  */
 export const PROCESS_PORT_FIRST = 20_000;
 export const PROCESS_PORT_LAST = 29_999;
@@ -91,8 +92,8 @@ export const OUTPUT_FALLBACK_POLL_MS = 60_000;
 /** Maximum number of DNS servers that the engine uses for a container. */
 export const MAX_NAME_SERVERS = 3;
 /**
- * Idle time after the last task start or exit before sandboxes are created or removed, so that they
- * do not slow down tasks.
+ * The sandbox pool waits this long after the last task start or exit before it creates or removes
+ * sandboxes, so that pool maintenance does not slow down tasks.
  */
 export const SANDBOX_IDLE_MS = 1_000;
 /** Delay before retrying after the engine rejects a sandbox operation. */
@@ -110,7 +111,10 @@ export const CREATE_RETRY_MIN_MS = 1_000;
 export const CREATE_RETRY_MAX_MS = 10_000;
 /** Exit code of a run whose program could not be started. Matches the container runtimes. */
 export const START_FAILED_EXIT_CODE = 128;
-/** Time to handle the stop signal if hooks or other containers have used up the grace period. */
+/**
+ * Minimum time that a container gets to handle the stop signal, even if hooks or other containers
+ * have used up the grace period.
+ */
 export const MIN_STOP_GRACE_MS = 2_000;
 /** Timeout for all post-start hooks of a container. */
 export const POST_START_TIMEOUT_MS = 3_600_000;
@@ -118,5 +122,7 @@ export const POST_START_TIMEOUT_MS = 3_600_000;
 export const FIRST_READINESS_INTERVAL_MS = 1_000;
 /** Maximum length of a DNS label. */
 export const MAX_HOSTNAME_LENGTH = 63;
-/** Maximum length of a value after `$(NAME)` expansion. Linux allows no longer argument. */
+/**
+ * Maximum length of a value after `$(NAME)` expansion. This is Linux's limit for a single argument.
+ */
 export const MAX_EXPANDED_LENGTH = 128 * 1024;

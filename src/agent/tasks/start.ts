@@ -138,7 +138,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     tls = () => undefined,
   } = options;
   const { clock } = platform;
-  // Every task that waits for a retry listens to this signal.
+  // Disable the listener limit, because every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
   const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);

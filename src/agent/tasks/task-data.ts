@@ -40,9 +40,9 @@ export function findEntries(
 }
 
 /**
- * Returns the base64-encoded values that the source of a variable or file defines. The key is empty
- * unless the source stands for all entries of an object. Throws `TaskError` if required data is
- * missing.
+ * Resolves the source of an environment variable or file to pairs of keys and base64-encoded
+ * values. If the source selects a whole secret or config, there is one pair per entry. Otherwise
+ * the key is empty. Throws `TaskError` if required data is missing.
  */
 export function resolveSource(
   work: TaskAssignment,

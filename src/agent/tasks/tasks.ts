@@ -77,9 +77,9 @@ export class TaskManager {
   }
 
   /**
-   * Stops and removes all tasks, and starts no others. Does not wait for an unavailable engine:
-   * reconciliation removes its containers when it recovers. Call this before the scope closes.
-   * Returns whether everything was removed.
+   * Stops and removes all tasks, and prevents new tasks from starting. If the engine is
+   * unavailable, its containers are left for a later reconciliation to remove. Call this before the
+   * scope closes. Returns whether everything was removed.
    */
   async removeAll(): Promise<boolean> {
     this.#ending = true;
@@ -146,8 +146,8 @@ export class TaskManager {
         const delta = value.delta?.since === index ? value.delta : undefined;
         index = meta.index < index ? 0 : meta.index;
         if (value.node === undefined) {
-          // The servers do not know this node. Keep its tasks, since it may be about to be
-          // readmitted.
+          // The servers do not know this node. Keep the tasks running, because the node may be
+          // readmitted soon.
           await pause(clock, RETRY_MAX_MS, signal);
           continue;
         }

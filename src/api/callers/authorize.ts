@@ -14,8 +14,8 @@ export type Privilege =
   /** Allows any caller except untrusted web pages. */
   | "client"
   /**
-   * For routes that register health checks. As in Consul, a CORS header of `*` allows requests from
-   * any web page.
+   * For routes that register health checks. As in Consul, setting `Access-Control-Allow-Origin` to
+   * `*` allows requests from any web page.
    */
   | "registration"
   /**
@@ -80,8 +80,8 @@ export async function authorizeCaller(
 }
 
 /**
- * Resolves to true if the caller is an administrator, or if default-deny ACLs control access
- * instead.
+ * Resolves to true if the caller is an administrator. Also resolves to true if default-deny ACLs
+ * are enabled, because the ACL check then replaces the administrator check.
  */
 export async function isAdministrator(
   policy: CallerPolicy,

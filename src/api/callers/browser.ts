@@ -54,7 +54,7 @@ function isTrustedOrigin(
   const page = parseUrl(origin);
   if (page === undefined) return false;
   if (origin === sites.corsOrigin || matchesAny(page.hostname, sites.allowedHosts)) return true;
-  // A reverse proxy may have replaced Host.
+  // Also accept `X-Forwarded-Host`, because a reverse proxy may have replaced the `Host` header.
   const hosts = [headers.host, headers["x-forwarded-host"]].map(
     (host) => parseUrl(`${page.protocol}//${host ?? ""}`)?.host,
   );
@@ -63,9 +63,10 @@ function isTrustedOrigin(
 }
 
 /**
- * Recognizes browsers, which send no `Sec-Fetch-*` headers over plain HTTP. A page can replace
- * `User-Agent` but cannot remove `Accept-Language`. Node's `fetch` sends that header too, together
- * with a lone `Sec-Fetch-Mode`, and PowerShell's `User-Agent` begins like a browser's.
+ * Reports whether a request comes from a browser. Browsers send no `Sec-Fetch-*` headers over plain
+ * HTTP, and a page can replace `User-Agent`, but a page cannot remove `Accept-Language`. Two other
+ * clients resemble browsers: Node's `fetch` sends `Accept-Language` with only `Sec-Fetch-Mode`, and
+ * PowerShell sends a browser-like `User-Agent`.
  */
 function isBrowser(headers: IncomingHttpHeaders): boolean {
   if (headers["sec-fetch-site"] !== undefined || headers.referer !== undefined) return true;

@@ -48,7 +48,7 @@ export interface Answer {
 }
 
 /**
- * HTTP client for one agent. Connections are reused for the lifetime of the client and do not keep
+ * HTTP client for one agent. The client reuses its connections, and idle connections do not keep
  * the process alive.
  */
 export class Client implements Disposable {

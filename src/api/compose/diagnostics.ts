@@ -15,7 +15,7 @@ export interface Diagnostic extends Location {
   readonly message: string;
 }
 
-/** An invalid project. `diagnostics` lists the errors, and the warnings found along with them. */
+/** Thrown for an invalid project. `diagnostics` lists all errors and warnings that were found. */
 export class ComposeError extends BadRequestError {
   override readonly name = "ComposeError";
   readonly diagnostics: readonly Diagnostic[];
@@ -55,8 +55,8 @@ export class Diagnostics {
   }
 
   /**
-   * Records a diagnostic once, even if several services share its line through an anchor. Throws
-   * `ComposeError` when the error limit is reached.
+   * Records a diagnostic. Duplicates are dropped, which occur when several services share a line
+   * through a YAML anchor. Throws `ComposeError` when the error limit is reached.
    */
   add(diagnostic: Diagnostic): void {
     const key = `${diagnostic.file}:${diagnostic.line}:${diagnostic.message}`;
@@ -67,7 +67,10 @@ export class Diagnostics {
     if (this.#errorCount >= MAX_ERRORS) this.throwIfErrors();
   }
 
-  /** Returns the result of `run`. If it throws `ComposeError`, records that and returns nothing. */
+  /**
+   * Returns the result of `run`. If `run` throws `ComposeError`, records the error and returns
+   * `undefined`.
+   */
   attempt<T>(run: () => T): T | undefined {
     try {
       return run();

@@ -13,7 +13,10 @@ export const MAX_EXTENDS_DEPTH = 100;
 export const MAX_VARIABLE_DEPTH = 32;
 /** Maximum length of an interpolated value. Variables in env files can expand exponentially. */
 export const MAX_INTERPOLATED_LENGTH = 1024 * 1024;
-/** Maximum number of ports of a service after expanding ranges: all of them, for TCP and UDP. */
+/**
+ * Maximum number of ports that a service can have after port ranges are expanded. The limit allows
+ * every TCP port and every UDP port.
+ */
 export const MAX_SERVICE_PORTS = 2 * 65_535;
-/** Number of errors after which loading stops, because further ones would not be read. */
+/** Loading stops after this many errors, because users are unlikely to read more. */
 export const MAX_ERRORS = 100;

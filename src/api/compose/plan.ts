@@ -29,7 +29,7 @@ import {
 import { isDockerSocket, isLocalVolume } from "./translate/mounts.ts";
 import type { TranslatedService, Workload } from "./translate/project.ts";
 
-/** Container label that changes with each build of an image that has no digest. */
+/** Container label that changes whenever an image without a digest is rebuilt. */
 const IMAGE_ID_LABEL = "com.docker.stack.image-id";
 
 export interface ResolvedImage {
@@ -43,12 +43,18 @@ export interface ResolvedImage {
 
 export interface UpOptions {
   readonly current: NamespaceContents;
-  /** By service key. A service without an entry runs its image as named. */
+  /**
+   * Resolved images by service key. A service without an entry uses the image reference from the
+   * Compose file.
+   */
   readonly images?: ReadonlyMap<string, ResolvedImage>;
   /** The node that has the project's directory and its built images. */
   readonly localNode?: { readonly id: string; readonly name: string };
   readonly nodeCount?: number;
-  /** `always` replaces the tasks of unchanged services, and `never` leaves changed ones alone. */
+  /**
+   * `always` replaces a service's tasks even if the service has not changed. `never` does not
+   * update an existing service even if it has changed.
+   */
   readonly recreate?: "always" | "changed" | "never";
   readonly removesOrphans?: boolean;
   readonly isSuspended?: boolean;
@@ -164,14 +170,15 @@ function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): Service
 }
 
 /**
- * Lists the volume objects behind a service's mounts. They keep all services that share a volume on
- * the node that has its data. A global service has a separate volume on each node instead.
+ * Lists the volume objects for a service's mounts. These objects pin all services that share a
+ * volume to the node that stores the volume's data. A global service is not pinned, because it has
+ * a separate volume on each node.
  */
 function listVolumes({ project }: Workload, spec: ServiceSpec): VolumeSpec[] {
   const isGlobal = spec.Mode.Global !== undefined || spec.Mode.GlobalJob !== undefined;
   if (isGlobal || spec.Labels["kvorum.volumes"] === "cache") return [];
   const mounts = (spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(
-    // External volumes lack the label.
+    // Skip external volumes, which do not have the project label.
     (mount) => isLocalVolume(mount) && mount.VolumeOptions?.Labels?.[STACK_NAMESPACE_LABEL],
   );
   const bySource = new Map(mounts.map((mount) => [mount.Source ?? "", mount]));
@@ -242,7 +249,10 @@ function warnAboutLocalProvider(
     );
 }
 
-/** Returns the counter whose increase replaces all tasks. A service that has given up is retried. */
+/**
+ * Returns the service's `ForceUpdate` counter. The counter is incremented, which replaces all
+ * tasks, if `recreate` is `always` or the service has failed.
+ */
 function getForceUpdate(row: ServiceRow | undefined, { current, recreate }: UpOptions): number {
   if (row === undefined) return 0;
   const isRetried = getServiceProgress(row, current.tasks).state === "failed";
@@ -250,8 +260,8 @@ function getForceUpdate(row: ServiceRow | undefined, { current, recreate }: UpOp
 }
 
 /**
- * Plans the removal of the secrets, configs and networks that the project no longer uses. Those of
- * each service's previous spec remain, so that it can be rolled back.
+ * Plans the removal of the secrets, configs and networks that the project no longer uses. Objects
+ * that a service's previous spec refers to are retained, so that the service can be rolled back.
  */
 export function planCleanup(name: string, current: NamespaceContents): ApplyRequest {
   const tasks = current.services

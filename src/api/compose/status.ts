@@ -11,7 +11,7 @@ export interface ServiceProgress {
   readonly state: "pending" | "blocked" | "started" | "ready" | "completed" | "failed";
   /** The most recent error of a task, or the reason why the service is not progressing. */
   readonly detail: string;
-  /** The newest task that has ended by itself. */
+  /** The newest task that exited without being stopped by the orchestrator. */
   readonly lastExit: TaskRow | undefined;
 }
 
@@ -61,7 +61,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     return { state: "blocked", detail: updateStatus.message, lastExit };
   if (updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused")
     return { state: "failed", detail: `${updateStatus.message}: ${detail}`, lastExit };
-  // The planner replaces a task in the same change in which it shuts the task down.
+  // The planner shuts a task down and creates its replacement in one commit. If the newest task of
+  // a slot is shut down, no replacement is coming.
   const isAbandoned = (task: TaskRow): boolean =>
     !isTaskLive(task) && task.desiredState === "shutdown";
   if (count((task) => isAbandoned(task) && ["failed", "rejected"].includes(task.status.state)) > 0)
@@ -84,7 +85,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
 }
 
 function isUpToDate(task: TaskRow, service: ServiceRow): boolean {
-  // A change that does not affect tasks, such as scaling, also gives the spec a new index.
+  // Compare the specs as well as their indexes, because the index also changes for updates that do
+  // not affect tasks, such as scaling.
   const withoutPlacement = ({ Placement: _placement, ...rest }: TaskRow["spec"]): object => rest;
   return (
     task.specIndex === service.specIndex ||

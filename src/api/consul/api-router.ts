@@ -20,8 +20,8 @@ export interface RequestState {
 }
 
 /**
- * Creates the middleware that routes API requests. A router tests each of its routes against every
- * request, so each section of the API, such as `/v1/kv`, has a router of its own.
+ * Creates the middleware that routes API requests. A router tests all of its routes against every
+ * request, so for speed each API section, such as `/v1/kv`, has its own router.
  */
 export function routeApi(context: HttpContext): RouterMiddleware<RequestState> {
   const { endpoints } = context.table;

@@ -26,8 +26,8 @@ export function createApp(context: HttpContext): Koa<RequestState> {
   app.use((ctx) => setResponse(ctx, 404));
   app.on("error", (error: Error & { readonly headerSent?: boolean }) => {
     crashOnBug(error);
-    // Do not log errors after the headers were sent, because Koa also emits one when a client
-    // disconnects mid-response.
+    // Do not log errors that occur after the headers were sent, because Koa also emits an error
+    // when a client disconnects mid-response.
     if (error.headerSent !== true)
       log.error("Request failed unexpectedly", { error: error.message });
   });

@@ -132,8 +132,8 @@ export class NodeSource implements CallSource {
   }
 
   /**
-   * Handles `Expect: 100-continue`. If the response is sent without this call, the client sends no
-   * body and the connection is closed.
+   * Sends `100 Continue` if the client expects it. If the server responds without calling this
+   * method, the client sends no body and the connection is closed.
    */
   sendContinue(): void {
     if (this.header("expect").toLowerCase() !== "100-continue") return;

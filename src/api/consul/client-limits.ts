@@ -139,8 +139,8 @@ export class ClientLimits {
   }
 
   /**
-   * Charges the client for its recent traffic. Throttled, because a client may have hundreds of
-   * connections.
+   * Adds the client's recent traffic to its usage. This runs at a limited rate, because a client
+   * may have hundreds of connections to inspect.
    */
   #countBytes(client: Client): void {
     const now = this.#clock.now();

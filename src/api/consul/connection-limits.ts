@@ -16,7 +16,10 @@ export interface ConnectionLimits {
   readonly idleTimeoutMs?: number;
 }
 
-/** The fast path serves only requests that arrive in one read, which has at most this size. */
+/**
+ * Maximum size of a request on the fast path. The fast path serves only requests that arrive in a
+ * single socket read.
+ */
 const MAX_FAST_PATH_REQUEST_BYTES = 64 * 1024;
 
 const orDefault = (value: number | undefined, fallback: number): number =>
@@ -30,7 +33,8 @@ export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
   );
   return {
     maxHeaderSize: orDefault(limits.maxHeaderBytes, MAX_HEAD_BYTES),
-    requireHostHeader: false, // Validated by middleware, to match Go's error message.
+    // Middleware validates the `Host` header instead, so that the error message matches Go's.
+    requireHostHeader: false,
     headersTimeout,
     requestTimeout,
     // By default, never close idle connections: the client may be unable to reconnect.
@@ -40,7 +44,10 @@ export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
   };
 }
 
-/** Reports whether a limit is set that only node:http enforces, which rules out the fast path. */
+/**
+ * Reports whether any configured limit can be enforced only by node:http. If so, the fast path must
+ * be disabled.
+ */
 export function requiresNodeHttp({ maxHeaderBytes, ...timeouts }: ConnectionLimits): boolean {
   return (
     orDefault(maxHeaderBytes, MAX_HEAD_BYTES) < MAX_FAST_PATH_REQUEST_BYTES ||

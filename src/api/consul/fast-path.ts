@@ -25,8 +25,8 @@ const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/"
 
 /**
  * Serves simple requests without node:http, at half the cost. Each chunk read from a connection
- * must be exactly one complete, simple request. At the first chunk that is not, the connection and
- * that chunk are handed to node:http permanently. Both paths produce byte-identical responses.
+ * must contain exactly one complete, simple request. When a chunk does not, the chunk and its
+ * connection are handed to node:http permanently. Both paths produce byte-identical responses.
  */
 export class FastPath {
   readonly #context: HttpContext;
@@ -69,8 +69,8 @@ class FastPathConnection implements CallSource {
   readonly #context: HttpContext;
   readonly #writer: ResponseEncoder;
   /**
-   * Called once when the connection leaves the fast path, with the bytes for node:http, or
-   * `undefined` if the socket closed.
+   * Called once when the connection leaves the fast path. The argument holds the unprocessed bytes
+   * for node:http, or is `undefined` if the socket closed.
    */
   readonly #leave: (bytes: Buffer | undefined) => void;
   readonly #readsShared: boolean;
@@ -160,8 +160,8 @@ class FastPathConnection implements CallSource {
   readonly #onData = (chunk: Buffer): void => {
     if (this.#busy) {
       this.#socket.pause();
-      // Buffer the data until the current request completes. Returning it to the stream also delays
-      // the "end" event until this data has been processed.
+      // Buffer the data until the current request completes. Pushing the data back into the stream
+      // also delays the "end" event until the data has been processed.
       if (!this.#readsShared) this.#socket.unshift(chunk);
       else
         this.#waiting =

@@ -30,7 +30,8 @@ export function gzipCached(body: string | Uint8Array): GzipResult {
 }
 
 function compress(bytes: Uint8Array): GzipResult {
-  // zlib returns a view of its 16 KiB output buffer, which a cached result would keep alive.
+  // Copy the result. zlib returns a view of its 16 KiB output buffer, and caching that view would
+  // keep the whole buffer in memory.
   return bytes.byteLength <= MAX_SYNC_GZIP_BYTES
     ? exactCopy(gzipSync(bytes))
     : gzipAsync(bytes).then(exactCopy);

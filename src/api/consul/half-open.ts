@@ -11,8 +11,8 @@ const probedBytes = new WeakMap<ServerResponse, number>();
 /**
  * Detects whether a client that closed its sending side is still reading (RFC 9293 §3.6) or has
  * disconnected. TCP reveals this only when data is sent, so each probe sends the next byte of the
- * pending response, supplied by `next`. A half-closed client receives the byte early; for a
- * disconnected client, the socket closes.
+ * pending response, which `next` supplies. If the client is still reading, it only receives that
+ * byte early. If it has disconnected, the socket closes.
  */
 export function probeHalfOpen(socket: Socket, clock: Clock, next: () => string | undefined): void {
   let waiting: Disposable | undefined;

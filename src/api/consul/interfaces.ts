@@ -203,7 +203,10 @@ export interface AgentApi {
   host(): Promise<JsonValue>;
   /** Absent if `enable_debug` is off. */
   readonly profiler?: Profiler | undefined;
-  /** Returns the CAs behind `auto_encrypt` certificates in PEM format, the active one first. */
+  /**
+   * Returns the CA certificates that sign `auto_encrypt` certificates, in PEM format. The active CA
+   * comes first.
+   */
   issuingCas?(): readonly string[];
   /** Reloads the configuration. */
   reload(): Promise<void>;

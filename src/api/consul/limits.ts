@@ -32,14 +32,15 @@ export const HALF_OPEN_PROBE_DELAYS_MS = [20, 10, 100, 1_000, 10_000, 60_000] as
 export const MAX_JSON_BYTES = 2 * 1024 * 1024;
 
 /**
- * As in Consul, a chunked value may exceed the KV size limit. This factor caps the excess, because
- * the value is held in memory.
+ * As in Consul, a value sent with chunked encoding may exceed the KV size limit. Its size is still
+ * capped at this multiple of the limit, because the value is held in memory.
  */
 export const CHUNKED_VALUE_LIMIT_FACTOR = 4;
 
 /**
- * How much of a rejected body is discarded before the connection is closed, so that the client sees
- * the response instead of a reset. Go uses 256 KiB.
+ * Maximum number of bytes to read and discard from a rejected request body before closing the
+ * connection. Draining the body lets the client see the response instead of a TCP reset. Go uses
+ * 256 KiB.
  */
 export const MAX_DRAIN_BYTES = 4 * 1024 * 1024;
 
@@ -99,8 +100,8 @@ export const MAX_CPU_PROFILE_SECONDS = 120;
 export const DEFAULT_JOURNAL_PAGE_SIZE = 200;
 export const MAX_JOURNAL_PAGE_SIZE = 5_000;
 /**
- * Page size for clients that follow the journal. It exceeds the journal's capacity, because a
- * truncated page would omit the oldest events.
+ * Page size for clients that follow the journal. The size exceeds the journal's capacity, so that a
+ * page is never truncated. Truncation would drop the oldest events.
  */
 export const JOURNAL_FOLLOW_PAGE_SIZE = 1_000_000;
 /** Interval between heartbeats on an idle stream, which tell the client that the agent is alive. */
@@ -108,8 +109,8 @@ export const STREAM_HEARTBEAT_MS = 5_000;
 /** Maximum number of watches per stream. Their paths must fit in the request head. */
 export const MAX_WATCHES_PER_STREAM = 4_096;
 /**
- * Maximum number of characters in a batch of events. Thousands of large responses would exceed the
- * maximum string length.
+ * Maximum number of characters in a batch of events. Without this limit, a batch with thousands of
+ * large responses could exceed the maximum string length.
  */
 export const MAX_EVENT_BATCH_CHARS = 256 * 1024 * 1024;
 /** Maximum number of watches in a resumable stream, whose event IDs contain one index per watch. */

@@ -25,8 +25,8 @@ export async function addLiveAgentWarning(
 }
 
 /**
- * Returns the warning headers for deregistering a node. Call it before the deregistration, which
- * removes the node's health check.
+ * Returns the warning headers for deregistering a node. Call this before the deregistration,
+ * because deregistering removes the health check that shows whether the node's agent is alive.
  */
 export async function getNodeRemovalHeaders(
   context: RouteContext,

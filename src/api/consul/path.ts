@@ -8,8 +8,8 @@ export interface RequestTarget {
   /** The percent-decoded path. */
   readonly path: ByteString;
   /**
-   * The normalized raw path, if it contained `//`, `.` or `..`. Escaped slashes and dots are
-   * treated as part of a name.
+   * The raw path after normalization, set only if the path contained `//`, `.` or `..`. Escaped
+   * slashes and dots are not normalized.
    */
   readonly cleaned: string | undefined;
   /** The raw query string. */

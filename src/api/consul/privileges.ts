@@ -9,7 +9,10 @@ type Classifier = (call: Call) => Privilege | undefined;
 const open: Classifier = () => undefined;
 const admin: Classifier = () => "admin";
 
-/** Patterns for `METHOD /path`. The first match applies, and a route without one needs `admin`. */
+/**
+ * Maps `METHOD /path` patterns to privileges. The first matching pattern applies. A route that
+ * matches no pattern requires `admin`.
+ */
 const RULES: readonly (readonly [RegExp, Classifier])[] = [
   // Registration is privileged, because a health check makes the agent send requests or run
   // programs.
@@ -66,7 +69,8 @@ function classifyEngineCall(call: Call): Privilege | undefined {
     case "GET /info":
       return undefined;
     case "POST /swarm/unlock":
-      return "client"; // The unlock key authorizes the request.
+      // No administrator privilege is needed, because the unlock key authorizes the request.
+      return "client";
     case "POST /swarm/init":
     case "POST /swarm/join":
       return "enroll";

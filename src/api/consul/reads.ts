@@ -55,7 +55,7 @@ export function readOptions(call: Call, context: RouteContext): ReadOptions {
   const { query } = call;
   const consistency = parseConsistency(call, context, maxStale(query.get("max_stale")));
   const waiting = parseWaitOptions(call, context);
-  parseCacheControl(call); // Validated even if the cache is not used.
+  parseCacheControl(call); // Validate the cache options even if the cache is not used.
   return {
     datacenter: getTargetDatacenter(call, context),
     token: call.token,

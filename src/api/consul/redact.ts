@@ -7,8 +7,8 @@ const BY_SECRET = /^(\/v1\/acl\/(?:create|update|destroy|info|clone)\/)([^/?]+)/
 const BY_ID = /^(\/v1\/acl\/token\/[^/?]{0,8})([^/?]+)/;
 
 /**
- * Redacts tokens from a request path or URL for logging. If `found` is true, the request succeeded,
- * so its accessor ID is not a secret.
+ * Redacts tokens from a request path or URL for logging. If `found` is true, the token lookup
+ * succeeded, which proves that the ID in the path is an accessor ID and is safe to log.
  */
 export function redactUrlTokens(path: string, found = false): string {
   const redacted = path
@@ -17,7 +17,7 @@ export function redactUrlTokens(path: string, found = false): string {
   return found ? redacted : redacted.replace(BY_ID, "$1<hidden>");
 }
 
-/** Redacts the token in `path` from an error message, which may repeat it. */
+/** Redacts the token in `path` wherever it appears in an error message. */
 export function redactErrorTokens(message: string, path: string): string {
   const named = (BY_SECRET.exec(path) ?? BY_ID.exec(path))?.[0].split("/").at(-1) ?? "";
   return named === "" ? message : message.replaceAll(named, "<hidden>");

@@ -20,9 +20,9 @@ export type ResolvedTarget =
 const MALFORMED: ResolvedTarget = { kind: "malformed" };
 
 /**
- * Resolves a request target like Go's `ServeMux`, for both Koa and the fast path. This differs from
- * Consul, which decodes escapes before cleaning the path and rejects unprintable characters, so
- * that some names can be stored but not read or deleted.
+ * Resolves a request target like Go's `ServeMux`, for both Koa and the fast path. Unlike Consul,
+ * this function does not decode escapes before cleaning the path, and does not reject unprintable
+ * characters. Consul's behavior makes it impossible to read or delete some stored names.
  */
 export function resolveRequestTarget(url: string, table: RouteTable): ResolvedTarget {
   const target = parseTarget(url);

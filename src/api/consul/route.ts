@@ -57,8 +57,10 @@ export type ResponseDescriptions = Readonly<Record<number, string>>;
 
 /**
  * An API route. Its handler parses the request, calls the backend and returns a response, without
- * accessing the socket. \n`path` is either exact or ends in `/*name`, which captures the rest of
- * the path, possibly empty, as the parameter `name`.
+ * accessing the socket.
+ *
+ * `path` is either exact or ends in `/*name`, which captures the rest of the path, possibly empty,
+ * as the parameter `name`.
  */
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE" | "OPTIONS" | "*";

@@ -3,7 +3,10 @@ import { badRequest } from "./errors.ts";
 import { Query } from "./query.ts";
 import type { Route } from "./route.ts";
 
-/** Query parameters that select data which Kvorum never has, with the reason. */
+/**
+ * Query parameters for scopes that Kvorum does not support, such as namespaces, each with the
+ * reason to show in the error.
+ */
 const UNSUPPORTED_SCOPES = Object.entries({
   ns: "Namespaces are a Consul Enterprise feature",
   partition: "Partitions are a Consul Enterprise feature",
@@ -20,7 +23,7 @@ const FILTERS = ["filter", "node-meta"];
  */
 export function rejectUnsupportedScope(route: Route, { query }: Call): void {
   if (query === Query.NONE) return;
-  // The Engine API has parameters of its own.
+  // Skip Engine API routes, because they define their own query parameters.
   if (route.path.startsWith("/v1/engine/")) return;
   for (const name of FILTERS) {
     if (query.get(name) !== "" && !route.parameters.some((parameter) => parameter.name === name))

@@ -56,7 +56,8 @@ export async function setRouteResponse(
   // measure the client's backlog on the socket.
   ctx.respond = false;
   writeHead(ctx.res, routeContext.log);
-  ctx.res.write(EMPTY_BODY); // `flushHeaders` would encode the header bytes as UTF-8 a second time.
+  // Avoid `flushHeaders`, because it would encode the header bytes as UTF-8 a second time.
+  ctx.res.write(EMPTY_BODY);
   if ("chunks" in body) void sendStream(body, ctx.res, zip);
   else sendLiveBody(body, ctx.res, zip);
 }

@@ -100,7 +100,10 @@ interface Listener {
   readonly connections: OpenConnections;
 }
 
-/** Installs the fast path in front of node:http, so that it receives new connections first. */
+/**
+ * Installs the fast path in front of node:http, so that the fast path receives new connections
+ * first.
+ */
 function installFastPath(server: Server | SecureServer, context: HttpContext): FastPath {
   const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
   const accept = server.listeners(eventName);
@@ -204,7 +207,7 @@ function attachHandlers<S extends Server | SecureServer>(
   Object.assign(server, { httpAllowHalfOpen: true });
   server.on("request", serve);
   server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
-    // Keep-alive is enabled again if the route reads the request body.
+    // Disable keep-alive for now. It is enabled again if the route reads the request body.
     response.shouldKeepAlive = false;
     serve(request, response);
   });

@@ -18,13 +18,13 @@ let known: OnreadSymbols | "none" | undefined;
 let hasWarned = false;
 
 /**
- * Makes an accepted socket read into a buffer shared by all sockets and pass the data synchronously
- * to `onRead`. This emulates the `onread` option, which Node supports only when a socket is
- * constructed. Otherwise Node allocates 64 KiB per read, which costs as much as handling a small
- * request. Returns false, leaving the socket unchanged, if this Node version or socket type does
- * not allow it.
+ * Makes an accepted socket read into a buffer that all sockets share, and passes the data
+ * synchronously to `onRead`. This emulates the `onread` option, which Node supports only when a
+ * socket is constructed. Returns false, leaving the socket unchanged, if the Node version or socket
+ * type is not supported.
  *
- * This relies on private fields of Node. Without it, a KV read takes about a quarter more CPU time.
+ * This function relies on private fields of Node. Without the shared buffer, Node allocates 64 KiB
+ * per read, and a KV read takes about 25% more CPU time.
  */
 export function enableSharedReadBuffer(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
   if (socket.constructor !== Socket) return false;

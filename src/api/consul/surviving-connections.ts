@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 
 const survivors = new WeakSet<Socket>();
 
-/** Lets a connection stay open until its response is sent, even if its server closes first. */
+/** Keeps a connection open until its response is sent, even if the HTTP server closes first. */
 export function keepOpenAfterServerClose(socket: Socket): void {
   survivors.add(socket);
 }

@@ -28,8 +28,8 @@ export class RouteTable {
   readonly #exact = new Map<string, RouteMatch>();
   readonly #subtrees = new Map<string, RouteMatch>();
   /**
-   * Path prefixes with no longer prefix registered below them. A lookup can stop when it matches
-   * one.
+   * Path prefixes that have no longer prefix registered below them. A lookup can stop as soon as it
+   * matches such a prefix.
    */
   readonly #leaves = new Set<string>();
   readonly #maxSlashes: number;

@@ -19,7 +19,7 @@ export async function requireUpgradedServers(
     if ((await context.backend.call("Status.LogVersion", { options })) >= REQUIRED_LOG_VERSION)
       return;
   } catch (error) {
-    // Older servers do not have the method.
+    // Older servers do not implement this RPC method and return `not-found`.
     if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
   }
   throw new KvorumError(

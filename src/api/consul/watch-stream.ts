@@ -33,7 +33,7 @@ const TRANSIENT_ERRORS = new Set<ErrorCode | undefined>([
 
 /** A read that a stream repeats to detect changes. */
 export interface WatchSpec {
-  /** The read as the client specified it, which identifies it in events. */
+  /** The watch exactly as the client specified it. Events use this text to identify the watch. */
   readonly name: string;
   /** The path and query of the equivalent plain read. */
   readonly url: string;
@@ -61,7 +61,10 @@ export class WatchStream implements LiveBody {
   listen(sink: LiveSink): Disposable {
     const { clock } = this.#context.platform;
     let waiting = "";
-    /** Reads that have returned a change. They are reissued once their events are sent. */
+    /**
+     * Watches whose query has returned a change. Each query is sent again after its event has been
+     * written.
+     */
     let changed: WatchPoller[] = [];
     let closed = false;
     const sendWhenReady = (): void => sink.afterEncoding(send);
@@ -182,9 +185,10 @@ class WatchPoller implements CallSource {
   readonly poll = (): void => {
     const { watched, context, gate } = this.#options;
     const { path, rest, rawQuery } = watched.where;
-    // A retry does not block, so that the client learns promptly that the read works again.
+    // Retry without blocking, so that the client learns promptly when the read succeeds again.
     const index = this.#retrying ? 0 : this.index;
-    // The first occurrence of a parameter wins, so this overrides the client's `index`.
+    // The first occurrence of a parameter takes precedence, so this value overrides the client's
+    // `index`.
     const query = Query.parse(`index=${index}&${rawQuery}`) ?? Query.NONE;
     runBufferedCall(
       watched.route,
@@ -247,8 +251,9 @@ function resultIndex({ status, errorCode, headers }: RouteResponse): number | un
 }
 
 /**
- * Returns the JSON that follows `"Body":`. JSON is embedded as it is and other text as a string.
- * Bytes that are not valid UTF-8 become a base64 string, followed by an `Encoding` field.
+ * Encodes a response body as the value of an event's `Body` field. JSON is embedded unchanged, and
+ * other text becomes a JSON string. Bytes that are not valid UTF-8 become a base64 string, followed
+ * by an `Encoding` field.
  */
 function formatEventBody({ body, json }: RouteResponse): string {
   if (typeof body === "string") return json ? body : quoteJson(body);

@@ -28,9 +28,9 @@ interface ParserError extends Error {
 }
 
 /**
- * Responds to requests that Node's parser rejects, as Go's server does. `onUnknownMethod` builds
- * the response to a well-formed request with an unrecognized method; that connection stays open
- * until the client sends more data.
+ * Responds to requests that Node's parser rejects, as Go's server does. If a request is well-formed
+ * but has an unrecognized method, `onUnknownMethod` builds the response, and the connection stays
+ * open until the client sends more data.
  */
 export function onClientError(
   error: ParserError,
@@ -54,7 +54,8 @@ export function onClientError(
     socket.end(formatProtocolError("400 Bad Request: unsupported protocol version"));
     return;
   }
-  // Go accepts some of these, but they allow request smuggling behind a proxy (RFC 9112 §11.2).
+  // Reject requests with ambiguous framing. Go accepts some of them, but they allow request
+  // smuggling behind a proxy (RFC 9112 §11.2).
   if (error.reason !== undefined && AMBIGUOUS.test(error.reason)) {
     socket.end(formatProtocolError(`400 Bad Request: ${error.reason}`));
     return;

@@ -45,9 +45,10 @@ function usesWanAddress(datacenter: string, identity: DnsIdentity): boolean {
 }
 
 /**
- * Selects an address as Consul does: tagged IPv4 for A, tagged IPv6 for AAAA, and IPv6 before IPv4
- * for other types. Falls back to the default address regardless of family. If that family does not
- * match the query, there is no answer; the node's address is not substituted for the service's.
+ * Selects an address as Consul does: the tagged IPv4 address for A queries, the tagged IPv6 address
+ * for AAAA queries, and IPv6 before IPv4 for other types. Falls back to the default address, even
+ * if its IP family does not match the query. In that case the response has no record, and the
+ * node's address is not used as a fallback for a service.
  */
 function selectAddress(type: number, { usual, v4, v6 }: AdvertisedAddresses): string {
   if (type !== RECORD_TYPE.A && v6 !== "") return v6;

@@ -1,7 +1,7 @@
 /**
- * Tracks the data that a response depends on, to decide whether it is cacheable and when to
- * invalidate it. Only local state can be watched, so a response that uses any other data is never
- * cached.
+ * Tracks the data that a response depends on, to decide whether the response can be cached and when
+ * to invalidate it. Only local state can be watched, so a response that uses any other data is
+ * never cached.
  */
 export class AnswerSources {
   #watches: ((changed: () => void) => Disposable)[] | undefined = [];

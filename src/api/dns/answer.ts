@@ -22,8 +22,8 @@ import { serviceTtl } from "./settings.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**
- * Record types that nodes have. As in Consul, other types get an empty response whether or not the
- * node exists.
+ * Record types that can be queried for a node. As in Consul, a query for any other type gets an
+ * empty response, whether or not the node exists.
  */
 const NODE_TYPES: ReadonlySet<number> = new Set([
   RECORD_TYPE.A,

@@ -2,7 +2,7 @@ import { LABEL_MAX_BYTES, MAX_CACHEABLE_QUERY_BYTES } from "./limits.ts";
 
 /**
  * A response cache key and the offset at which the question name ends. The offset is used to copy
- * the query's original letter case into a cached response.
+ * the letter case of the queried name into a cached response.
  */
 export interface ResponseCacheKey {
   readonly key: string;
@@ -15,10 +15,10 @@ const ID_BYTES = 2;
 const folded = Buffer.alloc(MAX_CACHEABLE_QUERY_BYTES);
 
 /**
- * Returns the cache key of a query, or `undefined` if it is not cacheable. The key is the message
- * without its ID and with a lowercase name, because resolvers randomize case (0x20). Records may
- * use compression pointers into lowercase suffixes of the question name, so the key also includes
- * the number of trailing lowercase labels.
+ * Returns the cache key of a query, or `undefined` if the query is not cacheable. The key is the
+ * message without its ID. The name is lowercased, because resolvers randomize its case (0x20). The
+ * key also includes the number of trailing lowercase labels in the name, because a cached response
+ * may contain compression pointers to those labels.
  */
 export function buildResponseCacheKey(
   bytes: Buffer,

@@ -28,8 +28,8 @@ export interface ClientZone {
 }
 
 /**
- * Builds the response for a name in the zone. It is authoritative, because Docker Engine would
- * otherwise repeat a failed query on the container's other name servers.
+ * Builds the response for a name in the zone. The response is marked authoritative, because Docker
+ * Engine would otherwise retry a failed query on the container's other name servers.
  */
 export async function buildZoneReply(
   question: Question,
@@ -39,7 +39,7 @@ export async function buildZoneReply(
   const aliases: DnsRecord[] = [];
   let name = question.name;
   let found = zone.find(name);
-  // Stub resolvers do not follow aliases themselves.
+  // Follow the alias here, because stub resolvers do not follow CNAME records themselves.
   while (found?.kind === "alias" && aliases.length < MAX_ALIASES) {
     aliases.push(cnameRecord(name, found.target, 0));
     name = found.target;

@@ -11,7 +11,10 @@ const UPPERCASE = /[A-Z]/;
  */
 export class CompressionTable {
   readonly #question: string;
-  /** Whether the question name has no escapes, so that text offsets match wire offsets. */
+  /**
+   * Whether the question name has no escapes. If so, offsets in its text form equal offsets in its
+   * wire form.
+   */
   readonly #isPlain: boolean;
   readonly #texts: string[] = [];
   readonly #offsets: number[] = [];
@@ -25,8 +28,9 @@ export class CompressionTable {
   }
 
   /**
-   * Returns the offset of a name. Skips question suffixes that contain uppercase letters, because a
-   * cached response is reused for queries with different case.
+   * Returns the offset of a name in the message. Suffixes of the question name are skipped if they
+   * contain uppercase letters, because a cached response is reused for queries that differ only in
+   * case.
    */
   find(name: string): number | undefined {
     const before = this.#question.length - name.length;

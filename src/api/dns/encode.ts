@@ -115,11 +115,12 @@ class Writer {
   readonly #compress: boolean;
   readonly #question: Uint8Array;
   /**
-   * The question name, used as a compression target. Empty if there is no question or the name is
-   * the root, where a pointer would save no space.
+   * The question name, which compression pointers can refer to. It is empty if there is no
+   * question. It is also empty for the root name, because a pointer to the root would save no
+   * space.
    */
   readonly #questionName: string;
-  /** Created on first use of a name other than the question name. */
+  /** The table is created when the writer first encounters a name other than the question name. */
   #compressionTable: CompressionTable | undefined;
 
   constructor(compress: boolean, head: QueryHeader) {

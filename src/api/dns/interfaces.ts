@@ -27,7 +27,10 @@ export interface LocalRead<M extends LocalMethod> {
  */
 export interface LocalReads {
   read<M extends LocalMethod>(method: M, request: MethodRequest<M>): LocalRead<M>;
-  /** Returns whether this server knows a leader and how long ago it last heard from it. */
+  /**
+   * Returns whether this server knows a leader, and the time since its last contact with the
+   * leader.
+   */
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws `not-found`.
@@ -48,7 +51,10 @@ export interface LocalExecution {
   watch(changed: () => void): Disposable;
 }
 
-/** RPC backend, used when local state is unavailable, too stale or for another datacenter. */
+/**
+ * The RPC backend. It is used when local state is unavailable or too stale, or when the query is
+ * for another datacenter.
+ */
 export type DnsRpcBackend = Pick<Backend, "call">;
 
 /** The agent cache. Implemented by `node`. */

@@ -52,8 +52,8 @@ export const TXT_STRING_MAX_BYTES = 255;
 export const STALE_THRESHOLD_MS = 5_000;
 
 /**
- * Maximum queries waiting for a lookup, at a few kilobytes each. Further queries are dropped and
- * counted; clients retry.
+ * Maximum number of queries that can wait for a lookup. Each uses a few kilobytes. Further queries
+ * are dropped and counted in the metrics, and clients retry them.
  */
 export const MAX_PENDING_QUERIES = 4_096;
 
@@ -64,13 +64,14 @@ export const CONNECTIONS_MAX = 1_024;
 export const TIME_SLICE_MS = 2;
 
 /**
- * Reading from a connection pauses above this many unsent bytes. Fits two maximum-size responses.
+ * The server stops reading from a connection that has more than this many unsent bytes. The limit
+ * fits two maximum-size responses.
  */
 export const UNSENT_MAX_BYTES = 2 * (TCP_MAX_BYTES + 2);
 
 /**
- * A connection is closed after this long without a complete query or write progress. Consul's DNS
- * library uses 8 s.
+ * A connection is closed if it neither delivers a complete query nor accepts response data for this
+ * long. Consul's DNS library uses 8 s.
  */
 export const CONNECTION_IDLE_MS = 10_000;
 
@@ -82,22 +83,22 @@ export const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
 export const MAX_CACHEABLE_QUERY_BYTES = 512;
 
 /**
- * Number of differently shuffled copies cached for each response, and the number of times a copy is
- * served before it is reshuffled.
+ * Number of differently shuffled copies to cache for each response, and number of times that each
+ * copy is served before it is reshuffled.
  */
 export const CACHED_VARIANTS = 8;
 export const MAX_VARIANT_USES = 64;
 
 /**
- * Size of the hash table that detects repeated queries and lookups, which are the only ones cached.
- * Each slot takes 12 bytes.
+ * Size of the hash table that detects repeated queries and lookups. A query or lookup is cached
+ * only if it is repeated. Each slot takes 12 bytes.
  */
 export const REPEAT_DETECTOR_SLOTS = 65_536;
 
 /**
- * Cache lifetime of ACL-filtered or shuffled responses. It is short because caching several
- * shuffled copies is only worthwhile for frequent queries. It is also the interval between checks
- * for stale local state.
+ * Cache lifetime of ACL-filtered or shuffled responses. The lifetime is short because caching
+ * several shuffled copies is only worthwhile for frequent queries. This value is also the interval
+ * between checks for stale local state.
  */
 export const SHORT_CACHE_TTL_MS = 1_000;
 /**

@@ -16,8 +16,8 @@ interface Entry extends CachedLookup {
 }
 
 /**
- * Caches lookup results until the data changes, and for at most one second so that staleness is
- * rechecked.
+ * Caches lookup results until the data changes. Entries expire after at most one second, so that
+ * the staleness of the local state is checked again.
  */
 export class LookupCache {
   readonly #entries = new Map<string, Entry>();
@@ -31,9 +31,9 @@ export class LookupCache {
   }
 
   /**
-   * Caches a result if its key was requested recently and the cache has space. Must be called in
-   * the same tick as the read, because it starts `watch` immediately. Returns a function that
-   * subscribes to changes.
+   * Caches a result if its key was requested recently and the cache has space. This method starts
+   * `watch` immediately, so it must be called in the same event-loop tick as the read. Returns a
+   * function that subscribes to changes.
    */
   put(
     key: string,

@@ -36,7 +36,10 @@ export interface LookupResolverOptions {
   readonly clock: Clock;
 }
 
-/** Reverse index of all addresses in the local state, cached until one changes. */
+/**
+ * Reverse lookup index of all addresses in the local state. The index is cached until an address
+ * changes.
+ */
 interface CachedReverseIndex {
   readonly index: ReverseIndex;
   readonly createdAt: number;
@@ -86,8 +89,8 @@ export class LookupResolver {
   }
 
   /**
-   * Looks up local state. Returns `undefined` if it is unavailable, too stale or for another
-   * datacenter.
+   * Runs a lookup against local state. Returns `undefined` if the local state is unavailable or too
+   * stale, or if the lookup is for another datacenter.
    */
   #findLocal(
     lookup: Lookup,

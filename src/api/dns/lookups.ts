@@ -20,8 +20,8 @@ export type Lookup =
   /** Finds the owner of the address in a reverse name such as `4.3.2.1.in-addr.arpa`. */
   | { readonly kind: "reverse"; readonly name: string }
   /**
-   * Resolves an external name through the recursors. Yields no records if none is configured or
-   * none can resolve it.
+   * Resolves an external name through the recursors. Yields no records if no recursor is configured
+   * or no recursor can resolve the name.
    */
   | { readonly kind: "elsewhere"; readonly name: string };
 

@@ -25,8 +25,8 @@ export interface NodeRecordOptions {
 }
 
 /**
- * Returns a node's address record, or a CNAME and its target's records if the address is a host
- * name. Returns nothing if the address family does not match the query.
+ * Returns a node's address record. If the address is a host name, returns a CNAME record and the
+ * records of the CNAME target. Returns no records if the address family does not match the query.
  */
 export function* buildNodeRecords(
   node: CatalogNode,

@@ -124,8 +124,8 @@ interface QuestionSection {
 }
 
 /**
- * Reads the question section. The message may end after the name or type; missing fields and a
- * partial class are read as 0.
+ * Reads the question section. The message may end after the name or the type. Missing fields are
+ * read as 0, and so is a truncated class field.
  */
 function readQuestionSection(bytes: Buffer): QuestionSection | undefined {
   const named = readName(bytes);
@@ -143,8 +143,8 @@ function readQuestionSection(bytes: Buffer): QuestionSection | undefined {
 }
 
 /**
- * Reads the question name. Rejects compression pointers, which could only point to the header or
- * the name itself.
+ * Reads the question name. Rejects compression pointers, because the first name in a message has no
+ * earlier name to point to.
  */
 function readName(bytes: Buffer): { readonly name: string; readonly end: number } | undefined {
   let at = HEADER_BYTES;

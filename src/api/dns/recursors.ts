@@ -18,9 +18,9 @@ const NO_ERROR = 0;
 const NAME_ERROR = 3;
 
 /**
- * Forwards queries to upstream DNS servers, in order, until one returns NOERROR or NXDOMAIN. To
- * resist spoofing, each query uses its own source port and a random ID, and the response must match
- * both and the question (RFC 5452).
+ * Forwards queries to upstream DNS servers, trying each in order until a server returns NOERROR or
+ * NXDOMAIN. To resist spoofing, each query uses its own source port and a random ID. The response
+ * must match the port, the ID and the question (RFC 5452).
  */
 export class Recursors {
   readonly #platform: Pick<Platform, "network" | "clock" | "random">;

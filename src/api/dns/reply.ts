@@ -15,7 +15,8 @@ export interface Reply {
   /** The OPT record, present only if the query had one. */
   edns: EdnsReply | undefined;
   /**
-   * Whether the response is valid for all clients, so that its subnet scope is 0 (RFC 7871 §7.2.1).
+   * Whether the response is valid for all clients. If so, its client subnet scope is 0 (RFC 7871
+   * §7.2.1).
    */
   isShareable: boolean;
   /** Whether the records were selected or ordered at random. */
@@ -45,7 +46,10 @@ export function emptyReply(head: QueryHeader, code: ReplyCode = RCODE.noError): 
   };
 }
 
-/** Builds the OPT record, echoing the client's buffer size and subnet with the response's scope. */
+/**
+ * Builds the OPT record. The record echoes the client's buffer size and subnet, and adds the subnet
+ * scope of the response.
+ */
 export function buildEdnsReply(
   { edns }: Pick<Question, "edns">,
   { code, isShareable }: Pick<Reply, "code" | "isShareable">,

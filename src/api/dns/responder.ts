@@ -56,8 +56,8 @@ export class DnsResponder {
   readonly #cache = new ResponseCache();
   #settings: DnsSettings;
   /**
-   * Time of the last staleness check, which clears the cache if the server has not heard from the
-   * leader recently.
+   * Time of the last staleness check. That check clears the cache if the server has not heard from
+   * the leader recently.
    */
   #contactCheckedAt = 0;
 

@@ -24,8 +24,8 @@ interface Entry {
   readonly createdAt: MonotonicMs;
   readonly ttlMs: number;
   /**
-   * Shuffled variants of the response. One is picked at random, and each is served a limited number
-   * of times.
+   * Shuffled variants of the response. Each query gets a random variant, and each variant is served
+   * a limited number of times.
    */
   readonly variants: (Variant | undefined)[];
   bytes: number;
@@ -37,10 +37,9 @@ const ENTRY_BYTES = 512;
 
 /**
  * Cache of encoded responses. A response is cached only if the same query arrives twice within the
- * cache TTL. It is evicted when its source data changes or it expires.
- *
- * A full cache accepts no new entries until its oldest entry is one second old. This prevents
- * thrashing when the working set exceeds the capacity.
+ * cache TTL. An entry is evicted when it expires or when its source data changes. A full cache
+ * accepts no new entries until its oldest entry is one second old, which prevents thrashing when
+ * the working set exceeds the capacity.
  */
 export class ResponseCache {
   readonly #entries = new Map<string, Entry>();
@@ -52,8 +51,9 @@ export class ResponseCache {
   }
 
   /**
-   * Returns a cached response with an arbitrary message ID, or `undefined` on a miss or when a
-   * reshuffle is due. `chance` is a random non-negative integer that selects the variant.
+   * Returns a cached response, whose message ID the caller must overwrite. Returns `undefined` on a
+   * cache miss or when the variant is due to be reshuffled. `chance` is a random non-negative
+   * integer that selects the variant.
    */
   get(key: string, now: MonotonicMs, chance: number): CachedDnsResponse | undefined {
     const entry = this.#entries.get(key);

@@ -3,8 +3,9 @@ import { toReverseLookupName } from "./ip.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 /**
- * Maps reverse lookup names to node names or, if no node has the address, to service names. Ties go
- * to the first node by name, or the first service by node name and service ID.
+ * Maps reverse lookup names to node names. If no node has an address, it maps to a service name. If
+ * several nodes share an address, the first node by name is used. If several services share it, the
+ * first by node name and service ID is used.
  */
 export type ReverseIndex = ReadonlyMap<string, string>;
 

@@ -39,8 +39,8 @@ export interface DnsServer extends AsyncDisposable {
 }
 
 /**
- * Listens on UDP and TCP at each address. If one is in use, closes all listeners and rejects with
- * `unavailable`.
+ * Listens on UDP and TCP at each address. If an address is in use, closes all listeners and rejects
+ * with `unavailable`.
  */
 export async function startDns(options: DnsOptions): Promise<DnsServer> {
   const { identity, settings, listenAddresses, local, backend, cache, platform } = options;

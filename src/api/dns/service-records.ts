@@ -116,8 +116,8 @@ function* buildSrvRecords(
 }
 
 /**
- * Returns the records for an instance's or its node's IP address, or `undefined` if a host name
- * must be resolved.
+ * Returns the records for the IP address of an instance or of its node. Returns `undefined` if the
+ * address is a host name that must be resolved.
  */
 function buildDirectRecords(
   instance: InstanceWithChecks,

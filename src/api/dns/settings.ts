@@ -4,7 +4,7 @@
  */
 export interface DnsSettings {
   readonly allowStale: boolean;
-  /** Query the leader instead if the local state is staler than this. */
+  /** Maximum staleness of the local state. If the state is older, the query goes to the leader. */
   readonly maxStaleMs: number;
   readonly nodeTtlS: number;
   /**

@@ -135,8 +135,8 @@ class DnsConnection implements ConnectionHandlers {
   }
 
   /**
-   * Starts the idle timer. Only responses count as activity, so a slow client cannot hold the
-   * connection open.
+   * Starts the idle timer. Only responses count as activity, so a client cannot hold the connection
+   * open by sending a query slowly.
    */
   #watchIdle(): Disposable {
     return this.#options.clock.after(CONNECTION_IDLE_MS, () => {

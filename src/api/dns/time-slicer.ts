@@ -24,7 +24,7 @@ export class DnsTimeSlicer {
     return now - this.#startedAt < TIME_SLICE_MS;
   }
 
-  /** Runs the callback in the next tick. It must check `hasTime` again. */
+  /** Runs the callback in the next event-loop tick. The callback must check `hasTime` again. */
   defer(run: () => void): void {
     this.hasTime(); // ensures that the next tick is scheduled
     this.#waiting.push(run);

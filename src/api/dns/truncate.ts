@@ -13,10 +13,10 @@ import type { DnsRecord } from "./records.ts";
 import { getEdnsRecordSize, type Reply } from "./reply.ts";
 
 /**
- * Truncates a reply to the transport's size limit and, over UDP without EDNS, to `udp_answer_limit`
- * records. The records are already shuffled, so the remainder is a fair sample. Retains the
- * additional records of the remaining answers. Sets the TC bit if `enable_truncate` is on (RFC 2181
- * §9).
+ * Truncates a reply to the transport's size limit. Over UDP without EDNS, also limits the reply to
+ * `udp_answer_limit` records. The records are already shuffled, so the retained records are a
+ * random sample. Additional records are retained only for the retained answers. Sets the TC bit if
+ * `enable_truncate` is on (RFC 2181 §9).
  */
 export function truncateReply(
   reply: Reply,
@@ -36,8 +36,8 @@ export function truncateReply(
     const max = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
     if (limit.offered === UDP_DEFAULT_BYTES && before > max) {
       keep(Math.max(0, max));
-      // As in Consul, measure uncompressed so that the response still fits if a forwarder expands
-      // the names.
+      // As in Consul, measure the uncompressed size, so that the response still fits if a forwarder
+      // expands the names.
       compress = false;
     }
   }
@@ -54,8 +54,9 @@ export function truncateReply(
       keep(count);
       return replySize(reply, compress);
     };
-    // As in Consul, always drop at least one answer if the response is slightly over the limit. If
-    // it is far over, dropping only authority and additional records is allowed.
+    // Match Consul: a response that slightly exceeds the limit always loses at least one answer. A
+    // response that far exceeds the limit may keep all answers, if dropping authority and
+    // additional records makes it fit.
     const max = length - limit.offered > LARGE_OVERFLOW_BYTES ? all.length + 1 : all.length;
     const fitting = findMaxFittingCount({
       max,
@@ -100,9 +101,9 @@ interface FitSearch {
 }
 
 /**
- * Returns the largest record count in [least, most) that fits, or `least` if none does. Size grows
- * monotonically and records are similar in length, so interpolation search needs three or four
- * steps where binary search needs a dozen.
+ * Returns the largest record count in [least, most) that fits the size limit, or `least` if no
+ * count fits. Uses interpolation search, because the size grows almost linearly with the count.
+ * This takes three or four steps, compared with about twelve for binary search.
  */
 function findMaxFittingCount({ min, max, availableBytes: limit, sizeOf }: FitSearch): number {
   const sample = Math.min(max - 1, SAMPLE_RECORDS);
@@ -125,8 +126,8 @@ function findMaxFittingCount({ min, max, availableBytes: limit, sizeOf }: FitSea
 }
 
 /**
- * Number of bytes over the size limit above which truncation may keep all answers and drop only
- * other sections. Matches Consul.
+ * If a response exceeds the size limit by more than this many bytes, truncation may keep all
+ * answers and drop only the other sections. Matches Consul.
  */
 const LARGE_OVERFLOW_BYTES = 100;
 /** Size of an A record with a compressed name. */
@@ -134,7 +135,7 @@ const MIN_RECORD_BYTES = 16;
 /** Number of records sampled to estimate the average record size. */
 const SAMPLE_RECORDS = 16;
 
-/** Indexes the first record of each name by lowercase name. */
+/** Builds a map from each lowercase name to the first record with that name. */
 function additionalsByName(
   additionals: readonly DnsRecord[],
 ): ReadonlyMap<string, DnsRecord> | undefined {

@@ -11,7 +11,8 @@ export async function readRequestBody(request: IncomingMessage): Promise<Buffer>
   let size = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
-    // Discard the excess instead of aborting, so that the client receives the response.
+    // Read and discard the rest of the body instead of closing the connection, so that the client
+    // receives the response.
     if (size <= MAX_BODY_BYTES) body.add(chunk);
   }
   if (size > MAX_BODY_BYTES)

@@ -6,8 +6,8 @@ import { engineApiError, PAGE_NOT_FOUND } from "./response.ts";
 const CLUSTER = /^\/(swarm|nodes|services|tasks|secrets|configs)(\/|$)/;
 
 /**
- * Routes that change this node's swarm membership. They are handled locally, so the agent must
- * authorize them instead of a server.
+ * Routes that change this node's swarm membership. These routes never reach a server, so the agent
+ * must authorize them itself.
  */
 export const MEMBERSHIP_ROUTES: readonly string[] = [
   "POST /swarm/init",
@@ -21,8 +21,8 @@ export function isClusterPath(path: string): boolean {
 }
 
 /**
- * Handles a cluster request. Membership and unlock requests are handled locally, and the rest by
- * the leader.
+ * Handles a cluster request. Membership and unlock requests are handled locally. All other requests
+ * are sent to the leader.
  */
 export async function handleClusterRequest(
   swarm: SwarmNodeApi,

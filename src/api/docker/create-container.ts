@@ -15,9 +15,9 @@ export function isContainerCreate(method: string, path: string): boolean {
 }
 
 /**
- * Returns the body of a container create request. A standalone container on a swarm network gets
- * the same DNS servers as tasks unless it specifies its own, because the engine resolves only local
- * names.
+ * Returns the body of a container create request, with DNS servers added if needed. Docker Engine
+ * resolves only the names of local containers. A standalone container on a swarm network therefore
+ * gets the same DNS servers as tasks, unless the request specifies DNS servers.
  */
 export async function readBodyWithDnsServers(
   engine: Engine,

@@ -6,8 +6,8 @@ import type { EngineApiContext } from "./system-routes.ts";
 import { parseEngineTarget } from "./target.ts";
 
 /**
- * The same token header as in the HTTP API. The Docker CLI sends it if it is set under
- * `HttpHeaders` in `config.json`.
+ * The header that carries the ACL token, as in the HTTP API. To make the Docker CLI send this
+ * header, set it under `HttpHeaders` in `config.json`.
  */
 export const TOKEN_HEADER = "x-consul-token";
 
@@ -65,7 +65,7 @@ export async function authorizeHostAccess(
 
 /**
  * Returns the context for a request that reads both cluster and Docker Engine data. If the token
- * may not access the engine, the returned context omits it, so only cluster data is visible.
+ * may not access the engine, the context has no engine, so only cluster data is visible.
  */
 export async function withVisibleEngine(
   context: EngineApiContext,
@@ -83,8 +83,8 @@ export async function withVisibleEngine(
 }
 
 /**
- * Returns the context for `GET /events`, limited to the sources that the token may read. Rejects
- * with `permission-denied` if there are none.
+ * Returns the context for `GET /events`, limited to the event sources that the token may read.
+ * Rejects with `permission-denied` if the token may not read any source.
  */
 export async function withVisibleEvents(context: EngineApiContext): Promise<EngineApiContext> {
   const visible = await withVisibleEngine(context, "GET", "/events");

@@ -55,8 +55,8 @@ export async function buildSwarmInfo(swarm: SwarmNodeApi, version: string): Prom
 }
 
 /**
- * Returns the cluster's counts and settings, or an `Error` field, because `docker info` must work
- * without a leader.
+ * Returns the cluster's counts and settings. On failure, returns an `Error` field instead of
+ * throwing, because `docker info` must work without a leader.
  */
 async function clusterInfo(swarm: SwarmNodeApi, version: string): Promise<JsonObject> {
   try {

@@ -37,8 +37,8 @@ export interface LocalSwarm {
 export interface SwarmNodeApi {
   state(): LocalSwarm;
   /**
-   * Returns the policy that determines which callers may use this listener. If absent, all callers
-   * may.
+   * Returns the policy that determines which callers may use this listener. If this method is
+   * absent, all callers are allowed.
    */
   callers?(): CallerPolicy;
   /** Returns a copy that uses `token` instead of the agent's token. Absent if ACLs are disabled. */
@@ -48,7 +48,10 @@ export interface SwarmNodeApi {
    * absent, access is allowed.
    */
   checkHost?(access: "read" | "write"): Promise<void>;
-  /** Like `checkHost`, for reading cluster events, or changing this node's membership or the swarm. */
+  /**
+   * Like `checkHost`, but checks the permission to read cluster events, to change this node's
+   * membership, or to change the swarm.
+   */
   checkSwarm?(action: "events" | "membership" | "change"): Promise<void>;
   /**
    * Returns the token's accessor ID for the audit log, or an empty string if the token is unknown.
@@ -75,16 +78,16 @@ export interface SwarmNodeApi {
     options: { readonly logOptions: TaskLogOptions; readonly signal: AbortSignal },
   ): AsyncIterable<TaskLogs>;
   /**
-   * Returns a table's index once it exceeds `minIndex` or `maxWaitMs` elapses. Returns immediately
-   * if `minIndex` is 0. Called only on managers.
+   * Waits until a table's index exceeds `minIndex` or `maxWaitMs` elapses, then returns the index.
+   * Returns immediately if `minIndex` is 0. Called only on managers.
    */
   index(
     table: "services" | "tasks" | "nodes",
     wait: { readonly minIndex: number; readonly maxWaitMs: number; readonly signal: AbortSignal },
   ): Promise<number>;
   /**
-   * Returns this node's data plane state for a network, or `undefined` if no local container uses
-   * it or the node has no overlay networking.
+   * Returns this node's data plane state for a network. Returns `undefined` if no local container
+   * uses the network or the node has no overlay networking.
    */
   programmed?(networkId: string): Promise<ProgrammedNetwork | undefined>;
   /**

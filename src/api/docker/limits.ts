@@ -14,8 +14,8 @@ export const START_TIMEOUT_MS = 600_000;
 /** Grace period for in-flight requests at shutdown. */
 export const CLOSE_GRACE_MS = 1_000;
 /**
- * The newest and oldest supported API versions, unless the engine reports its own. They match
- * Docker 20.10.
+ * The newest and oldest supported API versions, which match Docker 20.10. If the engine reports its
+ * own versions, those are used instead.
  */
 export const API_VERSION = "1.41";
 export const MIN_API_VERSION = "1.12";
@@ -25,9 +25,12 @@ export const MAX_RETAINED_EVENTS = 256;
 export const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
 /**
  * Maximum number of per-task line prefixes that one log stream caches. A limit is needed because a
- * followed service can create new tasks indefinitely.
+ * service can keep creating tasks while a client follows its logs.
  */
 export const MAX_LOG_PREFIXES = 16_384;
-/** Maximum wait time of a blocking query. This and the default match the HTTP API. */
+/**
+ * Maximum wait time of a blocking query. The maximum and the default are the same as in the HTTP
+ * API.
+ */
 export const MAX_WAIT_MS = 10 * 60_000;
 export const DEFAULT_WAIT_MS = 5 * 60_000;

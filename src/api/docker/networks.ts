@@ -88,14 +88,17 @@ async function list(context: EngineApiContext, call: NetworkCall): Promise<Engin
   ]);
 }
 
-/** Ignores cluster errors on a worker, so that it can list its tasks' networks without a leader. */
+/**
+ * On a worker, ignores cluster errors, so that the worker can list the networks of its tasks
+ * without a leader.
+ */
 function ignoreErrorOnWorker({ port }: EngineApiContext, error: unknown): undefined {
   if (port.state().manager || !(error instanceof KvorumError)) throw error;
 }
 
 /**
- * If a local network backs a swarm network, returns it with the swarm network's ID, driver and
- * scope. Otherwise returns it unchanged.
+ * If a local network backs a swarm network, returns the local network with the swarm network's ID,
+ * driver and scope. Any other network is returned unchanged.
  */
 function asSwarmNetwork(network: JsonObject): JsonObject {
   const id = getSwarmNetworkId(network);
@@ -103,9 +106,9 @@ function asSwarmNetwork(network: JsonObject): JsonObject {
 }
 
 /**
- * Returns the swarm networks visible on this node: all on a manager, and on a worker the ingress
- * network and those its tasks use. Predefined networks are omitted, because each engine lists its
- * own.
+ * Returns the swarm networks that are visible on this node. A manager sees all of them. A worker
+ * sees the ingress network and the networks that its tasks use. Predefined networks are omitted,
+ * because each engine already lists them.
  */
 async function filterVisible(
   context: EngineApiContext,
@@ -210,8 +213,8 @@ function rank({ Id, Name }: JsonObject, text: string): number {
 }
 
 /**
- * Adds local containers, peers and endpoints to a swarm network, if a container on this node uses
- * it.
+ * Adds local containers, peers and endpoints to a swarm network's details. Does nothing unless a
+ * container on this node uses the network.
  */
 async function withLocalDetails(
   context: EngineApiContext,

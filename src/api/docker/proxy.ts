@@ -5,8 +5,8 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { TOKEN_HEADER } from "./host-access.ts";
 
 /**
- * Headers that are not forwarded: hop-by-hop headers, `Expect`, which was already handled, and the
- * ACL token.
+ * Headers that are not forwarded to the engine: hop-by-hop headers, the ACL token header and
+ * `Expect`. The agent has already handled `Expect`.
  */
 const HOP_BY_HOP_HEADERS = new Set([
   "connection",
@@ -55,7 +55,8 @@ export async function proxyToEngine(
     ],
     agent: false,
   });
-  response.once("close", () => upstream.destroy()); // Has no effect after a complete response.
+  // This cleanup has no effect if the response is already complete.
+  response.once("close", () => upstream.destroy());
   const upstreamResponse = new Promise<IncomingMessage>((resolve, reject) => {
     upstream.once("response", resolve);
     upstream.on("error", (error) =>

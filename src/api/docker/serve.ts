@@ -135,7 +135,8 @@ async function handleEngineRequest(
     readonly response: ServerResponse;
   },
 ): Promise<EngineResponse | undefined> {
-  // Clients ping before every command, so a hung engine would block the cluster's commands too.
+  // Limit the wait for the engine. Clients ping before every command, so a hung engine would
+  // otherwise block cluster commands too.
   if (target.path === "/_ping") await client.ping(ENGINE_PROBE_TIMEOUT_MS);
   else await authorizeHostAccess(context, method, target.path);
   if (hasIsTaskFilter(method, target.path, target.query))
@@ -221,7 +222,10 @@ function checkApiVersion(
   );
 }
 
-/** Returns the `Swarm` header of `/_ping`, from which the Docker CLI decides which commands to list. */
+/**
+ * Returns the value of the `Swarm` header for `/_ping`. The Docker CLI uses this header to decide
+ * which commands to list.
+ */
 function formatSwarmStatus({ state, manager }: LocalSwarm): string {
   return state === "active" ? `active/${manager ? "manager" : "worker"}` : state;
 }

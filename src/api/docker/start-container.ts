@@ -13,8 +13,9 @@ export function isContainerStart(method: string, path: string): boolean {
 }
 
 /**
- * Starts a container. The engine reports a non-attachable swarm network as not found, so that error
- * is replaced with Docker's "not manually attachable".
+ * Starts a container. If the container uses a non-attachable swarm network, the engine reports that
+ * network as not found. This function replaces that error with Docker's "not manually attachable"
+ * error.
  */
 export async function startContainer(
   context: EngineApiContext,

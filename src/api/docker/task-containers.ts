@@ -7,8 +7,8 @@ import { engineApiResponse } from "./response.ts";
 const TASK_LABEL = "com.docker.swarm.task.id";
 
 /**
- * Returns whether this is `GET /containers/json` with an `is-task` filter. The agent must apply
- * that filter, because the engine recognizes only its own swarm's tasks.
+ * Returns whether the request is `GET /containers/json` with an `is-task` filter. The agent must
+ * apply that filter itself, because Docker Engine does not recognize Kvorum's containers as tasks.
  */
 export function hasIsTaskFilter(method: string, path: string, query: string): boolean {
   return method === "GET" && path === "/containers/json" && query.includes("is-task");

@@ -69,8 +69,8 @@ export function serializeRequestHead(
 }
 
 /**
- * Removes the token and adds `Connection: close`. If the engine rejects the upgrade, it must close
- * the connection, because later requests on it may not be meant for the engine.
+ * Removes the token and adds `Connection: close`. The engine must close the connection if it
+ * rejects the upgrade, because later requests on that connection would otherwise bypass the agent.
  */
 function rewriteTunnelHeader(name: string, value: string): string | undefined {
   if (name.toLowerCase() === TOKEN_HEADER) return undefined;

@@ -22,7 +22,7 @@ export async function reviewAccess(http: Context, client: ResourceClient): Promi
   const type = getKindType(REVIEW_API_VERSION, REVIEW_KIND);
   const review = decodeObject(await readObjectBody(http, type), type).value;
   const attributes = getPath(review, "spec.resourceAttributes");
-  // Every token may read the paths that are not resources, such as `/version`.
+  // Every token may read non-resource paths, such as `/version`.
   const allowed =
     attributes === undefined
       ? getPath(review, "spec.nonResourceAttributes.verb") === "get"
@@ -33,7 +33,8 @@ export async function reviewAccess(http: Context, client: ResourceClient): Promi
 
 async function isAllowed(client: ResourceClient, attributes: Fields): Promise<boolean> {
   const { resource, verb, subresource, namespace = "", name = "" } = attributes;
-  // Secrets need the most access, so they stand for all resources of a namespace.
+  // For the `*` wildcard, check access to Secrets, because they require the most permissions of any
+  // resource in a namespace.
   const kind =
     resource === "*" ? "Secret" : KIND_NAMES.find((each) => KINDS[each].plural === resource);
   if (kind === undefined) return false;

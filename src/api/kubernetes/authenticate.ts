@@ -20,7 +20,8 @@ export async function authenticate(
       ? await hasKnownToken(client)
       : timingSafeEqual(digest(bearer), digest(adminToken));
   if (!isValid) throw unauthorized();
-  // Ignoring the header would run the request with more rights than the caller intends.
+  // Reject impersonation. Ignoring the header would run the request with more permissions than the
+  // caller intends.
   if (headers["impersonate-user"] !== undefined)
     throw new StatusError(403, "Forbidden", "Kvorum does not support impersonation");
   return client;

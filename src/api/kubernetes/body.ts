@@ -37,7 +37,10 @@ export async function readPatchBody(http: Context, mediaType: string): Promise<u
   return parseDocument(await readBytes(http), mediaType);
 }
 
-/** Returns the value, or throws if it is nested too deeply or has too long a list. */
+/**
+ * Returns the value unchanged. Throws if the value is nested too deeply or contains a list that is
+ * too long.
+ */
 export function checkLimits(value: unknown): unknown {
   if (exceedsDepth(value, MAX_BODY_DEPTH))
     throw badRequest(`the body is nested more than ${MAX_BODY_DEPTH} levels deep`);
@@ -54,7 +57,7 @@ function hasLongList(value: unknown): boolean {
 function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => tooLarge(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
-  // The connection must stay open to carry the error.
+  // Keep the connection open, so that the error response can be sent.
   return collectBytes(req.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES, createError);
 }
 
@@ -75,7 +78,8 @@ async function parseYaml(text: string): Promise<unknown> {
   if (text.length > MAX_YAML_BYTES) throw tooLarge(`limit for YAML is ${MAX_YAML_BYTES}`);
   const { parse } = await import("yaml");
   try {
-    // Kubernetes reads YAML 1.1, in which `0400` is octal. The round trip turns dates into text.
+    // Kubernetes parses YAML 1.1, in which `0400` is octal. Converting the result to JSON and back
+    // turns dates into strings.
     const value: unknown = parse(text, { version: "1.1", logLevel: "error", uniqueKeys: false });
     return JSON.parse(JSON.stringify(value));
   } catch (error) {

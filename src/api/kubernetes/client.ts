@@ -24,7 +24,9 @@ export interface WriteOutcome {
   readonly isRemoved: boolean;
 }
 
-/** Calls the resource RPCs with one caller's token. Reports refusals as `StatusError`. */
+/**
+ * Calls the resource RPCs with one caller's token. Rejected requests are reported as `StatusError`.
+ */
 export class ResourceClient {
   readonly token: string;
   readonly #backend: Backend;
@@ -73,7 +75,7 @@ export class ResourceClient {
     return object;
   }
 
-  /** Waits for changes after `index`. Returns none after a timeout or an abort. */
+  /** Waits for changes after `index`. Returns no changes if the wait times out or is aborted. */
   async waitForChanges(
     target: ResourceTarget,
     index: number,
@@ -114,7 +116,7 @@ export class ResourceClient {
   }
 }
 
-/** Adds the `resourceVersion`. The result of a dry run that creates an object has index 0. */
+/** Adds `resourceVersion` to an object. An object that was created in a dry run has index 0. */
 export function withVersion(object: AnyObject, index: number): VersionedObject {
   const version = index > 0 && { resourceVersion: String(index) };
   return { ...object, metadata: { ...object.metadata, ...version } };

@@ -20,7 +20,10 @@ export interface KubernetesApiOptions {
 
 export type PodStreamName = "log" | "exec" | "attach" | "portforward";
 
-/** An authenticated and authorized request for a stream of an existing pod. */
+/**
+ * An authenticated and authorized request to open a stream, such as logs or exec, to an existing
+ * pod.
+ */
 export interface PodStreamRequest {
   readonly name: PodStreamName;
   readonly pod: Pod;
@@ -30,7 +33,10 @@ export interface PodStreamRequest {
   readonly message: IncomingMessage;
 }
 
-/** Serves the streams of pods. Until it has responded, a handler may reject with `StatusError`. */
+/**
+ * Serves pod streams, such as logs and exec. A handler may reject with `StatusError` only before it
+ * starts its response.
+ */
 export interface PodStreams {
   /** Handles a plain request, and resolves when the response has ended. */
   serve(request: PodStreamRequest, response: ServerResponse): Promise<void>;

@@ -23,7 +23,8 @@ const WRITE_PARAMETERS = ["dryRun", "fieldManager", "fieldValidation"].map((name
 
 /** Returns the OpenAPI document at a path. Documents are built on demand; clients cache them. */
 export function findOpenApiDocument(path: string): object | undefined {
-  // kubectl needs a v2 document to apply a `List`. No bytes are a valid, empty protobuf message.
+  // kubectl needs an OpenAPI v2 document to apply a `List`. An empty body is sufficient, because it
+  // is a valid protobuf message.
   if (path === "/openapi/v2") return Buffer.alloc(0);
   if (path === V3) {
     const paths = API_VERSIONS.map(getApiPath);
@@ -46,7 +47,10 @@ function buildDocument(apiVersion: string): object {
   };
 }
 
-/** Describes the operation from which clients learn a kind's schema, patch types and options. */
+/**
+ * Builds the OpenAPI operation that clients read to discover a kind's schema, patch types and
+ * options.
+ */
 function describePath({ kind, view: { apiVersion } }: ServedResource): readonly [string, object] {
   const { plural, namespaced } = KINDS[kind];
   const schema = getReference(apiVersion, kind);

@@ -12,8 +12,8 @@ export function getPodStreams({ podStreams }: KubernetesApiOptions): PodStreams 
 }
 
 /**
- * Authorizes a request for a pod's stream. Logs need read access. The other streams need write
- * access, and host access if the pod has it.
+ * Authorizes a request for a pod's stream. Reading logs requires read access. All other streams
+ * require write access, and also host access if the pod can access the host.
  */
 export async function authorizePodStream(
   client: ResourceClient,

@@ -100,7 +100,9 @@ function decodeValue(value: WireValue | undefined, type: ValueType): unknown {
   }
 }
 
-/** Decodes the types that are a message in protobuf, but a single value in JSON. */
+/**
+ * Decodes the types that are represented as a message in protobuf but as a single value in JSON.
+ */
 function decodeWrapper(message: Message, { kind }: ValueType): unknown {
   const first = getLast(message, 1);
   if (kind === "intOrString")

@@ -55,7 +55,10 @@ export function expired(version: number | undefined): StatusError {
   return new StatusError(410, "Expired", `too old resource version: ${version}`);
 }
 
-/** Returns the `meta.k8s.io` kind that the client prefers to the object itself, if any. */
+/**
+ * Returns the `meta.k8s.io` kind, such as `Table`, that the client requested instead of the full
+ * object, if any.
+ */
 function getFormat({ http, subresource }: ApiRequest): string | undefined {
   if (subresource === "scale") return undefined;
   const preferred = http

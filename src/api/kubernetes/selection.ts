@@ -51,7 +51,7 @@ const SELECTABLE_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   Service: ["spec.clusterIP", "spec.type"],
 };
 const FIELD_PATHS = { source: "source.component", "status.successful": "status.succeeded" };
-/** How an absent field compares, unless it is a string. */
+/** The values that field selectors use for absent non-string fields. */
 const ZERO_VALUES = {
   "spec.hostNetwork": "false",
   "spec.unschedulable": "false",

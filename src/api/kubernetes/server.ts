@@ -19,7 +19,7 @@ export class KubernetesApiServer implements AsyncDisposable {
 
   constructor(options: KubernetesApiOptions) {
     this.#options = options;
-    // An empty list of CAs keeps Node from loading the public ones.
+    // Pass an empty CA list, so that Node does not load the public root certificates.
     const settings = {
       ca: [],
       handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
@@ -42,7 +42,10 @@ export class KubernetesApiServer implements AsyncDisposable {
     this.#server.setSecureContext({ cert: certificate, key, ca: [] });
   }
 
-  /** Resolves with the bound port. After a failure, it can be called again. */
+  /**
+   * Starts listening and resolves with the bound port. This method can be called again after a
+   * failure.
+   */
   async listen(host: string, port: number): Promise<number> {
     await once(this.#server.listen(port, host), "listening");
     return (this.#server.address() as AddressInfo).port;

@@ -4,7 +4,7 @@ import type { ApiFailure } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 
 const UNAVAILABLE = { code: 503, reason: "ServiceUnavailable" };
-/** The outcome of a write is unknown. */
+/** The status for failures that leave the outcome of a write unknown. */
 const TIMEOUT = { code: 504, reason: "Timeout" };
 const THROTTLED = { code: 429, reason: "TooManyRequests" };
 const INTERNAL = { code: 500, reason: "InternalError" };

@@ -12,7 +12,10 @@ export interface View {
   readonly apiVersion: string;
   readonly kind: string;
   present(stored: Fields): Fields;
-  /** Converts back. Fields that the view lacks come from `live`. */
+  /**
+   * Converts the view back to the stored object. Fields that the view does not have are copied from
+   * `live`.
+   */
   store(shown: Fields, live: Fields | undefined): Fields;
 }
 

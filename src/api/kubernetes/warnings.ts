@@ -2,7 +2,9 @@ import { type AnyObject, findPodSpec, type Kind } from "../../model/kubernetes/i
 import { asList, getPath } from "../../model/kubernetes/schema/index.ts";
 
 const USE_ACLS = "access is controlled by ACL tokens";
-/** Kinds that Kvorum stores but does not act on, with the consequence. */
+/**
+ * Kinds that Kvorum stores but does not act on, each with a description of the resulting behavior.
+ */
 const INERT_KINDS: Partial<Record<Kind, string>> = {
   ClusterRole: USE_ACLS,
   ClusterRoleBinding: USE_ACLS,
@@ -47,7 +49,7 @@ const INERT_POD_FIELDS = [
 const PROXY_ANNOTATION =
   /(^|\.)(ingress\.kubernetes\.io|cert-manager\.io|haproxy\.org|nginx\.org)\//;
 
-/** Returns a warning for each part of an object that is stored without effect. */
+/** Returns a warning for each part of an object that Kvorum stores but does not act on. */
 export function listWarnings(object: AnyObject): readonly string[] {
   const consequence = INERT_KINDS[object.kind];
   if (consequence !== undefined)

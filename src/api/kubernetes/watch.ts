@@ -14,7 +14,10 @@ interface WatchEvent {
   readonly object: object;
 }
 
-/** The objects that a watch reports first, and the index after which it reports changes. */
+/**
+ * The starting point of a watch: the existing objects to send first, and the index after which
+ * changes are sent.
+ */
 interface WatchStart {
   readonly objects: readonly VersionedObject[];
   readonly index: number;
@@ -58,7 +61,8 @@ export class WatchServer {
     res.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
     try {
       for await (const events of generateEvents(request, selection, start, signal)) {
-        // Changes of one commit share a version, so a watch must not end between them.
+        // All changes in one commit share a resource version, so the watch must not end in the
+        // middle of a commit.
         for (const event of events) res.write(`${JSON.stringify(event)}\n`);
         if (res.writableNeedDrain) await once(res, "drain", { signal });
       }
@@ -76,10 +80,10 @@ async function findStart({ client, query }: ApiRequest, selection: Selection): P
   const wantsObjects = query.has("sendInitialEvents")
     ? readFlag(query, "sendInitialEvents")
     : version === 0;
-  // The list also rejects an unauthorized watch while the status can still be set.
+  // Always list first. This rejects an unauthorized watch before the response status has been sent.
   const { objects, index } = await client.list(selection.target);
   if (wantsObjects) return { objects: objects.filter(selection.matches), index };
-  // A version from the future belongs to an earlier cluster at this address.
+  // A resource version above the current index must come from an earlier cluster at this address.
   if (version > index) throw expired(version);
   return { objects: [], index: version || index };
 }

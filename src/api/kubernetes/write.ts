@@ -35,7 +35,10 @@ export const PATCH_TYPES = [
   APPLY_PATCH,
 ] as const;
 
-/** Has no vowels, so that a generated suffix does not spell a word. */
+/**
+ * The alphabet for generated name suffixes. It has no vowels, so that a suffix does not spell a
+ * word.
+ */
 const SUFFIX_ALPHABET = "bcdfghjklmnpqrstvwxz2456789";
 const SUFFIX_LENGTH = 5;
 const MAX_GENERATED_NAME_LENGTH = 63;
@@ -91,7 +94,10 @@ function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
   });
 }
 
-/** Reads, transforms and stores an object, and starts again if a concurrent write came first. */
+/**
+ * Reads, transforms and stores an object. Retries if a concurrent write changed the object in the
+ * meantime.
+ */
 async function updateObject(
   request: ApiRequest,
   transform: (live: VersionedObject | undefined) => Fields,
@@ -137,7 +143,10 @@ async function store(
   return view.present(outcome.object);
 }
 
-/** Decodes an object in the request's view, and checks that it is the one that the URL names. */
+/**
+ * Decodes an object in the representation that the request uses, and checks that the object matches
+ * the URL.
+ */
 function decodeInput(request: ApiRequest, body: unknown, partial = false): Fields {
   const { view, target } = request;
   const { value, unknownFields } = decodeObject(body, getViewType(request), partial);

@@ -154,8 +154,9 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   log.release();
   terminal.print("==> Kvorum agent running!");
   manager.ready();
-  // On a busy machine, parallel garbage collection stalls waiting for its helper threads. Set the
-  // flag only after startup, because it makes V8 reject the code cache from the build.
+  // Disable parallel garbage collection, which stalls on a busy machine while waiting for helper
+  // threads. Do this only after startup, because V8 rejects the prebuilt code cache once this flag
+  // is set.
   setFlagsFromString("--no-parallel-scavenge");
   if (config.devMode && terminal.env["npm_lifecycle_event"] === "start")
     terminal.print(formatDevSuggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));

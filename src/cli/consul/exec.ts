@@ -175,8 +175,8 @@ class ExecRun {
   }
 
   /**
-   * Creates the job's session. In a remote datacenter, it is attached to a server there and relies
-   * only on its TTL.
+   * Creates the job's session. For a remote datacenter, the session is attached to a server in that
+   * datacenter and is invalidated only by its TTL.
    */
   async #createSession(): Promise<RenewingSession> {
     const { flags, terminal, self } = this.#options;

@@ -25,8 +25,8 @@ export function getFileArgument(flags: Flags, terminal: Terminal): string | unde
 }
 
 /**
- * Runs a command on the snapshot in the FILE argument. `isRereadable` is false for a pipe. Prints
- * errors in reading the file and returns exit code 1 for them.
+ * Opens the snapshot named by the FILE argument and passes it to `run`. `isRereadable` is false if
+ * the file is a pipe. If the file cannot be read, prints the error and returns exit code 1.
  */
 export async function withSnapshotFile(
   flags: Flags,

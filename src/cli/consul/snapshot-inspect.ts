@@ -76,7 +76,7 @@ interface Summary {
   readonly header: ArchiveHeader;
   readonly warnings: readonly string[];
   readonly types: Tally;
-  /** `undefined` unless a flag requests it. */
+  /** Totals by key prefix, or `undefined` unless `-kvdetails`, `-kvdepth` or `-kvfilter` is set. */
   readonly prefixes: Tally | undefined;
 }
 

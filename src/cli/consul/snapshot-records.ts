@@ -33,7 +33,7 @@ export interface VisitedSnapshot {
 
 /**
  * Verifies an archive and calls `visit` for each of its records. A Consul snapshot is also
- * converted, so that it fails here if it would fail to restore.
+ * converted to Kvorum's format, so that this function reports the same errors as a restore would.
  */
 export async function visitSnapshotRecords(
   archive: AsyncIterable<Uint8Array>,

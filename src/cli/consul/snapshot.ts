@@ -111,7 +111,10 @@ async function restore(
   return 0;
 }
 
-/** Inserts details of the agent before the extension of `path`, as `-append-filename` requests. */
+/**
+ * Inserts the agent details that `-append-filename` specifies into `path`, before the file
+ * extension.
+ */
 async function appendToFileName(
   client: Client,
   path: string,

@@ -135,8 +135,8 @@ async function listCurrentTasks(
 }
 
 /**
- * Returns the error of the most recently failed task, because the update status only names the
- * task.
+ * Returns the error of the most recently failed task. The service's update status names that task
+ * but does not include its error.
  */
 function formatLatestTaskError(tasks: readonly JsonObject[]): string {
   const failed = tasks

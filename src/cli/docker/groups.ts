@@ -179,7 +179,10 @@ const configRm = leafCommand(
   async () => (await import("./secrets-configs.ts")).configRemove,
 );
 
-/** `config` is the only command name that both Docker and Consul use. */
+/**
+ * The `config` command group. It holds subcommands from both Docker and Consul, because both have a
+ * command with this name.
+ */
 export const configCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages configuration files that services use",

@@ -51,8 +51,8 @@ export const initCommand: DockerCommand = {
         `This agent is now the first server of a new cluster.\n\n${formatNextSteps({ accessToken, server, worker })}`,
       );
     } catch (error) {
-      // Print the management token, because only this process knows it. If the cluster was created
-      // despite the error, it would be inaccessible without the token.
+      // The cluster may have been created despite the error, so print the management token. Only
+      // this process knows the token, and the cluster would be inaccessible without it.
       if (await mayHaveFormed(later, error))
         terminal.error(
           `The cluster may have been created despite the error below. Its management token is ${accessToken}`,

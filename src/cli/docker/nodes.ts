@@ -38,8 +38,8 @@ export const nodeList: DockerCommand = {
     const self = await getLocalNodeId(call);
     const isTable =
       call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
-    // Ignore the `processes` capability when deciding whether to add a column to Docker's standard
-    // table, because process tasks are disabled by default.
+    // The table gets an extra column if any node lacks a capability. A missing `processes`
+    // capability does not count, because process tasks are disabled by default.
     const isDegraded = nodes.some((node) =>
       getArrayAt(node, "MissingCapabilities").some(
         (missing) => getStringAt(missing, "Name") !== "processes",

@@ -163,7 +163,8 @@ export function createInspectCommand({
           );
         } catch (error) {
           if (!(error instanceof EngineResponseError)) throw error;
-          // Match Docker: the message is lowercase for services, and has no status for networks.
+          // Match Docker's output: the error message for a service is lowercase, and the error for
+          // a network does not include a status.
           const text =
             kind.name === "service"
               ? error.displayMessage.replace("No such", "no such")

@@ -83,8 +83,9 @@ function buildAgentSettings(flags: Flags, endpoint: Endpoint): JsonObject {
 }
 
 /**
- * Reports whether the value is a specific IP address. Interface names apply only to the join port,
- * because the agent's settings use a different syntax for them.
+ * Reports whether the value is an IP address other than a wildcard. An interface name returns false
+ * and is used only for the join listener, because the agent's settings specify interfaces in a
+ * different syntax.
  */
 function isSpecificAddress(address: string | undefined): address is string {
   return address !== undefined && isIP(address) !== 0 && address !== "0.0.0.0" && address !== "::";

@@ -130,7 +130,8 @@ function queryCredentialHelper(
       { cause: error },
     );
   if (status !== 0) {
-    // The protocol reports a missing login only by this text. Anything else is a real failure.
+    // Credential helpers have no error code for missing credentials, so match the message. Any
+    // other output indicates a real failure.
     if (stdout.includes("credentials not found")) return undefined;
     throw new BadRequestError(
       `${program} failed for ${registry}: ${`${stdout} ${stderr}`.trim() || `exit status ${status}`}`,

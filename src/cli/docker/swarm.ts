@@ -428,9 +428,9 @@ async function update(
  * Sends a request that changes the agent's swarm membership. The agent responds after it has
  * restarted in its new role.
  *
- * If the agent crashed or is an older version, the connection drops instead. In that case, polls
- * the agent's state and prints a warning. Pass `later` as the client for polling if the request
- * changes the ACL token.
+ * An older agent, or one that crashes, drops the connection without responding. This function then
+ * polls the agent's state and prints a warning. If the request changes the ACL token, set `later`
+ * to a client that uses the new token for polling.
  */
 export async function changeMembership(
   { api, terminal }: DockerCommandContext,
@@ -451,7 +451,8 @@ export async function changeMembership(
 
 async function waitForMembership(api: EngineApi, path: string): Promise<void> {
   const unlocks = path === "/swarm/unlock";
-  // An unlocked manager may not become active, because other managers may still be locked.
+  // After an unlock, wait only until the state is no longer "locked". The manager may not become
+  // active while other managers are still locked.
   const isDone = (state: string): boolean =>
     path === "/swarm/leave"
       ? state === "inactive"
@@ -464,7 +465,8 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
       if (isDone(getStringAt(await api.object("/info"), "Swarm.LocalNodeState"))) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
-      // A locked agent does not check tokens, so this error means that the unlock succeeded.
+      // A locked agent does not check tokens. If the agent now rejects the token, the unlock must
+      // have succeeded.
       if (unlocks) return;
       throw error;
     }

@@ -7,8 +7,8 @@ const KEY_BYTES = 32;
 
 /**
  * Generates a new unlock key and passes it to `run` as fields for the swarm spec. If `run` fails
- * after the request may have been applied, prints the key. Otherwise a manager that encrypted its
- * disk and then crashed could never be unlocked.
+ * but the request may have been applied, prints the key. Without the printed key, the user could
+ * not unlock a manager that encrypted its disk and then crashed.
  */
 export async function withNewUnlockKey(
   terminal: Terminal,

@@ -5,8 +5,8 @@ import { WireError } from "./wire/error.ts";
 import { decodeSerf } from "./wire/serf.ts";
 
 /**
- * Resolves a name conflict by querying the pool. Returns true if a majority of respondents map the
- * name to this node's address, or none respond.
+ * Resolves a name conflict by querying the pool. Returns true if most of the responding members map
+ * the name to this node's address, or if no member responds.
  */
 export async function winsNameConflict(
   queries: QueryManager,

@@ -353,8 +353,8 @@ export class PoolEffects implements GossipDriverHooks {
   }
 
   /**
-   * Runs a best-effort task and logs failures at debug level. The work is retried later or done by
-   * another member.
+   * Runs a best-effort task and logs failures at debug level. A failure is harmless, because this
+   * node retries later or another member does the same work.
    */
   #background(task: Promise<unknown>, message: string, name: string): void {
     task.catch((error: unknown) => {

@@ -32,7 +32,10 @@ export class GossipDriver implements Disposable {
   readonly #stallMs: number;
   #timer: Disposable | undefined;
   #wakeAtMs = Number.POSITIVE_INFINITY;
-  /** True while draining sockets after a stall. No ticks run in the meantime. */
+  /**
+   * True while the driver reads the datagrams that queued up during an event-loop stall. No ticks
+   * run during that time.
+   */
   #draining = false;
   #arrived = 0;
   #closed = false;

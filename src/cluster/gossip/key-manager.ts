@@ -35,8 +35,8 @@ export class KeyManager implements KeyringOperations {
   }
 
   /**
-   * Sends a key query and waits for every live member. Members that do not respond in time are not
-   * counted.
+   * Sends a key query and waits for a response from every live member. The result omits members
+   * that do not respond in time.
    */
   async #sendKeyQuery(
     name: string,

@@ -89,7 +89,8 @@ export class Keyring {
     if (file === undefined) return undefined;
     const content = Buffer.from(`${JSON.stringify(this.list, undefined, 2)}\n`);
     const writing = this.#writing.then(() => this.#files.replace(file, content));
-    // The error is returned to the caller below. Swallow it here so that later writes still run.
+    // Ignore a failure in this promise chain so that later writes still run. The code below returns
+    // the error to the caller.
     this.#writing = writing.catch(() => {});
     try {
       await writing;

@@ -1,6 +1,6 @@
 /**
- * Maximum concurrent inbound streams. Allows 100 joins and 100 pings without letting a flood
- * exhaust file descriptors.
+ * Maximum number of concurrent inbound streams. The limit leaves room for 100 joins and 100 pings,
+ * but keeps a connection flood from exhausting file descriptors.
  */
 export const STREAMS_MAX = 256;
 /** Maximum concurrent push/pulls in each direction. Matches memberlist. */
@@ -8,7 +8,8 @@ export const PUSH_PULLS_MAX = 128;
 /** Maximum total bytes buffered for inbound streams. */
 export const STREAM_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * Maximum size of a user message received on a stream. The supported Serf versions never send one.
+ * Maximum size of a user message received over TCP. The supported Serf versions never send user
+ * messages over TCP.
  */
 export const STREAM_USER_BYTES_MAX = 64 * 1024;
 /** Memberlist's limit for node metadata, which holds the encoded tags. */
@@ -21,13 +22,16 @@ export const QUERY_BYTES_MAX = 1024;
 export const QUERY_RESPONSE_MAX_BYTES = 1024;
 /** Serf's maximum relay factor. */
 export const RELAY_FACTOR_MAX = 5;
-/** Maximum buffered responses per query; more than twice the size of any known pool. */
+/**
+ * Maximum number of buffered responses per query. The limit is more than twice the member count of
+ * the largest known pools.
+ */
 export const QUERY_RESPONSES_MAX = 16_384;
 /** Maximum concurrent outgoing queries. */
 export const OPEN_QUERIES_MAX = 1024;
 /**
- * Maximum queued items per listener. Older items are dropped and counted; listeners resync
- * periodically.
+ * Maximum number of queued items per listener. On overflow, the oldest items are dropped and
+ * counted. Listeners recover by resynchronizing periodically.
  */
 export const LISTENER_QUEUE_MAX = 4096;
 /**
@@ -61,13 +65,13 @@ export const MIN_COMPRESSION_BYTES = 128;
 /** Maximum addresses that one join tries concurrently. */
 export const JOIN_CONCURRENCY = 16;
 /**
- * Minimum interval between Serf snapshot writes. The file is compacted above the larger of the
- * fixed and per-member size limits.
+ * Minimum interval between Serf snapshot writes. The snapshot file is compacted when it exceeds
+ * both `SNAPSHOT_COMPACT_BYTES` and `SNAPSHOT_BYTES_PER_MEMBER` times the member count.
  */
 export const SNAPSHOT_FLUSH_MS = 500;
 export const SNAPSHOT_COMPACT_BYTES = 128 * 1024;
 export const SNAPSHOT_BYTES_PER_MEMBER = 256;
-/** A larger snapshot file is treated as invalid. */
+/** Maximum size of a Serf snapshot file. A larger file is treated as invalid. */
 export const SNAPSHOT_BYTES_MAX = 64 * 1024 * 1024;
 /** Maximum attempts to find an ephemeral port that is free for both UDP and TCP. */
 export const MAX_PORT_BIND_ATTEMPTS = 16;

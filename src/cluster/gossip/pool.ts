@@ -252,8 +252,8 @@ export class GossipPool implements Gossip {
   }
 
   /**
-   * Returns the last observed Lamport times for the snapshot, which are one below the current
-   * clocks.
+   * Returns the last observed Lamport times, to be saved in the snapshot. Each time is the current
+   * value of its clock minus one.
    */
   clocksSeen(): LamportClocks {
     const { member, event, query } = this.#engine.serf.clocks;

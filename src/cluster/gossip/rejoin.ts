@@ -15,8 +15,8 @@ interface RejoinDeps {
 }
 
 /**
- * Rejoins the pool from the snapshot, trying previously alive members first and then failed ones.
- * Repeats until one responds or this node is no longer alone.
+ * Rejoins the pool by contacting the members saved in the snapshot, starting with those that were
+ * alive. Retries until a member responds or this node learns of another live member.
  */
 export async function rejoin(
   saved: Pick<SavedMembers, "alive" | "failed">,

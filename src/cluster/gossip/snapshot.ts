@@ -25,8 +25,8 @@ export interface LamportClocks {
 export interface SavedMembers {
   readonly alive: ReadonlyMap<string, string>;
   /**
-   * Members that had failed. They are saved because a node that restarts after a partition may know
-   * no live members.
+   * The members that were marked as failed. A node that restarts after a partition may know no live
+   * members, so it needs these addresses to rejoin.
    */
   readonly failed: ReadonlyMap<string, string>;
   readonly clocks: LamportClocks;
@@ -74,8 +74,8 @@ function withClock(clocks: LamportClocks, line: string): LamportClocks {
 }
 
 /**
- * The Serf snapshot file, appended on membership changes and compacted when large. Write errors are
- * only logged, since the file is needed only for automatic rejoin.
+ * The Serf snapshot file. Membership changes are appended to the file, which is compacted when it
+ * grows large. Write errors are only logged, because the file is needed only for automatic rejoin.
  */
 export class SnapshotFile implements AsyncDisposable {
   readonly #path: string;
@@ -166,7 +166,7 @@ export class SnapshotFile implements AsyncDisposable {
       .then(() => this.#write())
       .catch((error: unknown) => {
         crashOnBug(error);
-        this.#writer = undefined; // forces a rewrite on the next flush
+        this.#writer = undefined; // the next flush will rewrite the whole file
         log.warn("snapshot", "Failed to write the Serf snapshot", {
           path: this.#path,
           error: getErrorMessage(error),

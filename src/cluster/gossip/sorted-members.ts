@@ -28,7 +28,8 @@ export class SortedMembers<Source extends Named, Member extends Named> {
   }
 
   /**
-   * Updates the list incrementally. Returns `undefined` if a member was removed or most are new.
+   * Updates the sorted list incrementally. Returns `undefined` if a full sort is needed because a
+   * member was removed or most members are new.
    */
   #updateIncrementally(source: readonly Source[]): readonly Member[] | undefined {
     if (source.length < this.#source.length || source.length > 2 * this.#source.length)

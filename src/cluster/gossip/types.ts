@@ -71,18 +71,21 @@ export interface MergeCandidate {
   readonly ip: string;
   readonly port: number;
   readonly tags: ReadonlyMap<string, string>;
-  /** True if it is listed as dead or left, so it cannot conflict with other members. */
+  /** True if the node is listed as dead or left. Such a node cannot conflict with other members. */
   readonly gone: boolean;
 }
 
 /**
- * Decides which nodes may join a pool. Each method returns a rejection reason or `undefined`. They
- * are called often, so they must be fast and must not throw.
+ * Decides which nodes may join a pool. Each method returns a rejection reason, or `undefined` to
+ * accept. The methods are called often, so they must be fast and must not throw.
  */
 export interface MergeGuard {
   /** Called for every node that is reported alive. */
   refuse(node: MergeCandidate): string | undefined;
-  /** Called with a join's full member list after each entry has passed `refuse`. */
+  /**
+   * Validates the complete member list received during a join. It is called after `refuse` has
+   * accepted every member.
+   */
   refuseList?(nodes: readonly MergeCandidate[]): string | undefined;
 }
 
@@ -90,8 +93,8 @@ export interface EncryptionSettings {
   /** Encryption keys of 16, 24 or 32 bytes each, primary key first. At least one is required. */
   readonly keys: readonly Uint8Array[];
   /**
-   * Keyring file (a JSON array of base64 keys, primary first), rewritten on changes. The caller
-   * must load it into `keys`.
+   * Path of the keyring file, a JSON array of base64 keys with the primary key first. The pool
+   * rewrites the file when keys change, but the caller must load the initial keys into `keys`.
    */
   readonly file?: string;
   /** Reject unencrypted messages (`encrypt_verify_incoming`). Defaults to true. */
@@ -126,8 +129,8 @@ export interface GossipSettings {
   /** How long until a departed member is reaped. Defaults to 24 h. */
   readonly tombstoneTimeoutMs?: number;
   /**
-   * Interval between reconnect attempts to failed members. Defaults to 30 s, and is ten times
-   * shorter for the first five minutes.
+   * Interval between attempts to reconnect to failed members. Defaults to 30 s. Attempts are ten
+   * times as frequent during the first five minutes after a member fails.
    */
   readonly reconnectIntervalMs?: number;
   /**
@@ -136,8 +139,8 @@ export interface GossipSettings {
    */
   readonly leavePropagateMs?: number;
   /**
-   * On a name conflict, query the pool and stop if this node loses. Defaults to false, as in
-   * Consul.
+   * Whether to resolve a name conflict by querying the pool. This node stops if most members map
+   * the name to the other node. Defaults to false, as in Consul.
    */
   readonly resolveNameConflicts?: boolean;
   /** Maximum size of an event's name plus payload. Defaults to 512; at most 9216. */
@@ -191,9 +194,15 @@ export interface KeyQueryResult {
   readonly errors: number;
   /** Error and truncation messages, by member name. */
   readonly messages: ReadonlyMap<string, string>;
-  /** Base64 keys and how many members hold them; filled by `list`. */
+  /**
+   * Maps each base64 key to the number of members that have it installed. Only `list` populates
+   * this field.
+   */
   readonly keys: ReadonlyMap<string, number>;
-  /** Base64 primary keys and how many members use them; filled by `list`. */
+  /**
+   * Maps each base64 key to the number of members that use it as their primary key. Only `list`
+   * populates this field.
+   */
   readonly primaryKeys: ReadonlyMap<string, number>;
 }
 
@@ -220,8 +229,8 @@ export interface SuspicionNotice {
 }
 
 /**
- * This process's membership in a gossip pool. Disposal stops it without notifying peers, like a
- * crash; `leave` departs gracefully.
+ * This process's membership in a gossip pool. Call `leave` to depart gracefully. Disposing the
+ * object stops gossip without notifying peers, so they see the node as failed.
  */
 export interface Gossip extends AsyncDisposable {
   readonly name: string;

@@ -6,9 +6,10 @@ import { COMMIT_NOTICE_DELAY_MS } from "./limits.ts";
 type Commit = RaftMessage & { readonly kind: "commit" };
 
 /**
- * Coalesces commit index notifications. During a burst of writes, a notification is delayed briefly
- * and is dropped if the next append delivers the commit index first. After an isolated write, it is
- * sent immediately, because a client may be waiting on a follower.
+ * Coalesces commit index notifications. During a burst of writes, each notification is delayed
+ * briefly and is dropped if the next append delivers the commit index first. After an isolated
+ * write, the notification is sent immediately, because a follower may have a client waiting for
+ * that write.
  */
 export class CommitNoticeCoalescer {
   readonly #clock: Clock;

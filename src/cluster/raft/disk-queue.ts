@@ -23,7 +23,7 @@ export interface DiskQueueOptions {
   readonly persisted: (sequence: number, tookMs: number, entries: number) => void;
   /** Called once on a write error. Nothing is written or sent afterward. */
   readonly failed: (error: unknown) => void;
-  /** Called when one of the callbacks above throws, which indicates a bug. */
+  /** Called when another callback in these options throws. Such an exception indicates a bug. */
   readonly onBug: (error: unknown) => void;
 }
 
@@ -57,7 +57,8 @@ export class DiskQueue {
   }
 
   /**
-   * Queues a write, merging it with the previous one unless a compaction is queued between them.
+   * Queues a write. The write is merged with the previous queued write unless a compaction is
+   * queued between the two.
    */
   persist(effect: PersistEffect): void {
     this.#requestedSequence = effect.sequence;
@@ -80,8 +81,9 @@ export class DiskQueue {
   }
 
   /**
-   * Stops accepting work and waits for the queued writes to finish. They must not be dropped,
-   * because this server may already have applied entries that a quorum of other servers persisted.
+   * Stops accepting work and waits for the queued writes to finish. The writes must complete
+   * because this server may already have applied their entries, which can commit on a quorum of
+   * other servers first.
    */
   async close(): Promise<void> {
     if (this.#state === "open") this.#state = "closed";
@@ -140,7 +142,9 @@ export class DiskQueue {
   }
 }
 
-/** Merges a later write into a queued one, dropping entries that the later one truncates. */
+/**
+ * Merges a new write into a queued write. Queued entries that the new write truncates are dropped.
+ */
 function merge(write: Write, later: PersistEffect): void {
   write.sequence = later.sequence;
   write.hardState = later.hardState ?? write.hardState;

@@ -85,7 +85,8 @@ export class RaftDriver implements RaftNode {
       timeoutMs: TRANSFER_TIMEOUT_TICKS * this.#tickMs,
     });
     this.#reads = new ReadBarriers({
-      // The callback runs only if the core rejects the read. Success is reported later.
+      // The callback runs only if the core rejects the read. The core reports success later with a
+      // `read-ready` effect.
       requestReadIndex: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()),
       waitApplied: (index) => this.#untilApplied(index, undefined),
     });

@@ -105,7 +105,7 @@ export class RaftEngine {
       log,
       send: (to, message) => this.#send(to, message),
       missing: (to, index) => this.step({ kind: "snapshot-missing", to, index }),
-      // already logged by the snapshotter
+      // The snapshotter logs its own errors, so they can be ignored here.
       damaged: () => void this.snapshotter.take().catch(() => {}),
     });
     this.#installer = this.#createInstaller();

@@ -17,7 +17,8 @@ export interface SnapshotInstallerOptions {
   readonly metrics: RaftMetrics;
   readonly written: (index: Index, offset: number) => void;
   /**
-   * Applier controls, used around a restore. `resumeAt` receives the index of the restored state.
+   * The installer uses `appliedIndex`, `pause` and `resumeAt` to suspend the applier during a
+   * restore. `resumeAt` receives the index of the restored state.
    */
   readonly appliedIndex: () => Index;
   readonly pause: () => void;
@@ -55,7 +56,8 @@ export class SnapshotInstaller {
     const { meta, offset, data } = chunk;
     try {
       if (offset === 0) await this.#begin(meta);
-      // An earlier chunk failed, which was already reported.
+      // Skip this chunk if an earlier chunk of the snapshot failed. That failure has already been
+      // reported.
       if (this.#sink?.meta.index !== meta.index) return;
       if (data.length > 0) await this.#sink.sink.write(data);
       this.#options.written(meta.index, offset + data.length);

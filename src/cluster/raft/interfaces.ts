@@ -7,8 +7,8 @@ export interface StoredRaft {
   /** The latest complete snapshot. */
   readonly snapshot: SnapshotMeta | undefined;
   /**
-   * Contiguous entries starting no later than one past the snapshot index. May include trailing
-   * entries from before the snapshot.
+   * The stored log entries, without gaps. The first index is at most the snapshot index plus one,
+   * so the list may overlap the snapshot.
    */
   readonly entries: readonly Entry[];
 }
@@ -39,12 +39,18 @@ export interface RaftLog extends AsyncDisposable {
 /** A snapshot being written. It is not visible until `commit` resolves. */
 export interface SnapshotSink {
   write(chunk: Uint8Array): Promise<void>;
-  /** Syncs the snapshot, renames it into place and removes all but the latest `keep` snapshots. */
+  /**
+   * Syncs the snapshot and renames it to its final location. Then deletes old snapshots beyond the
+   * retention limit.
+   */
   commit(): Promise<void>;
   abort(): Promise<void>;
 }
 
-/** Reads a stored snapshot; checksums are verified as it is read (rejects with code `corrupt`). */
+/**
+ * Reads a stored snapshot and verifies its checksums. Reads reject with `corrupt` on a checksum
+ * mismatch.
+ */
 export interface SnapshotSource {
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;

@@ -4,12 +4,15 @@
  */
 export const TICK_MS = 10;
 /**
- * Heartbeat interval, independent of the multiplier but rounded to ticks. Two heartbeats fit within
- * the lease and within autopilot's default 200 ms health threshold. A shorter interval would only
- * add idle CPU use. Consul uses 50 to 100 ms.
+ * The heartbeat interval, rounded to whole ticks. `raftMultiplier` does not scale it. Two
+ * heartbeats fit within the lease and within autopilot's default 200 ms health threshold, so a
+ * shorter interval would only waste CPU time. Consul uses 50 to 100 ms.
  */
 export const HEARTBEAT_MS = 100;
-/** Node.js timers can fire up to 1 ms early. This margin avoids needing a second timer. */
+/**
+ * Extra delay added to each timer. Node.js timers can fire up to 1 ms early, and an early timer
+ * would have to be scheduled again.
+ */
 export const TIMER_MARGIN_MS = 1;
 /** Default value of `raft_multiplier`. Matches Consul. */
 export const DEFAULT_RAFT_MULTIPLIER = 5;
@@ -21,14 +24,14 @@ export const DEFAULT_RAFT_MULTIPLIER = 5;
 export const COMMIT_NOTICE_DELAY_MS = 5;
 
 /**
- * Maximum proposals waiting to be appended or applied, which bounds the in-memory log. Further ones
- * are rejected as retryable.
+ * Maximum number of proposals waiting to be appended or applied. The limit bounds the in-memory
+ * log. Additional proposals are rejected with a retryable error.
  */
 export const MAX_WAITING_PROPOSALS = 16_384;
 export const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 /**
- * Maximum entry size. An entry must fit in one message, and its state row in one snapshot record;
- * both are limited to 256 MiB.
+ * Maximum size of a log entry. The entry must fit in one RPC message, and the row that it creates
+ * must fit in one snapshot record. Messages and records are both limited to 256 MiB.
  */
 export const MAX_ENTRY_BYTES = 128 * 1024 * 1024;
 /** Maximum proposals appended per step, so that they fit in one append message. */
@@ -56,13 +59,16 @@ export const SNAPSHOT_BYTES = 64 * 1024 * 1024;
 export const SNAPSHOT_LOG_GROWTH_RATIO = 0.5;
 /** Memory overhead per entry, included when measuring log growth. */
 export const ENTRY_OVERHEAD_BYTES = 256;
-/** Trailing log retained after a snapshot (Consul's `raft_trailing_logs`), and its size cap. */
+/**
+ * Maximum number and total size of the log entries retained after a snapshot. The number
+ * corresponds to Consul's `raft_trailing_logs`.
+ */
 export const TRAILING_LOG_ENTRIES = 10_240;
 export const TRAILING_LOG_BYTES = 32 * 1024 * 1024;
 /**
- * Pause between the time slices of a background snapshot. A burst of writes triggers snapshots on
- * all servers just when they are busiest, so snapshots are throttled until the log has grown by
- * `SNAPSHOT_UNTHROTTLE_BYTES`.
+ * Pause between the time slices of a background snapshot. Snapshots are throttled because a burst
+ * of writes makes all servers take a snapshot at peak load. Throttling stops once the log has grown
+ * by `SNAPSHOT_UNTHROTTLE_BYTES`.
  */
 export const SNAPSHOT_THROTTLE_MS = 50;
 export const SNAPSHOT_UNTHROTTLE_BYTES = 16 * 1024 * 1024;
@@ -75,11 +81,14 @@ export const RESTORE_READ_BYTES = 256 * 1024;
 export const LOOP_STALL_TICKS = 50;
 /** Disk write duration that counts as a stall. Equals the maximum election timeout. */
 export const DISK_STALL_TICKS = 100;
-/** Timeout for a leadership transfer, covering the core's own limit plus an election. */
+/**
+ * Timeout for a leadership transfer. It allows for the Raft core's transfer timeout plus one
+ * election.
+ */
 export const TRANSFER_TIMEOUT_TICKS = 250;
 /**
- * How long a membership change waits for the previous one. A healthy leader commits one in
- * milliseconds.
+ * How long a membership change waits for the previous change to commit. A healthy leader commits a
+ * change within milliseconds.
  */
 export const MEMBERSHIP_CHANGE_WAIT_MS = 5_000;
 

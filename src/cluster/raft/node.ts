@@ -46,10 +46,10 @@ export interface LeadershipView {
 }
 
 /**
- * A member of a Raft group.
- *
- * Async methods reject with `not-leader` or `unavailable` (closing or overloaded) if nothing was
- * done, with `leadership-lost` or `timeout` if the outcome is unknown, or with `disk`.
+ * A member of a Raft group. If an operation was not performed, async methods reject with
+ * `not-leader` or with `unavailable` (the node is closing or overloaded). If the outcome is
+ * unknown, they reject with `leadership-lost` or `timeout`. After a storage failure, they reject
+ * with `disk`.
  */
 export interface RaftNode extends AsyncDisposable {
   /**

@@ -76,8 +76,8 @@ export class Proposals {
   }
 
   /**
-   * Removes and returns the proposal at `index`. Rejects it instead if an entry from another term
-   * replaced it.
+   * Removes and returns the proposal at `index`. If an entry from another term has overwritten that
+   * index, rejects the proposal and returns `undefined`.
    */
   applied(index: Index, term: Term): Proposal | undefined {
     if (this.#appended.size === 0) return undefined;
@@ -105,7 +105,10 @@ export class Proposals {
     this.#rejectWhere((index) => index > above, error);
   }
 
-  /** Rejects proposals covered by an installed snapshot, since their results are unknown. */
+  /**
+   * Rejects the proposals whose entries are included in an installed snapshot. This server never
+   * applies those entries, so their results are unknown.
+   */
   rejectCoveredBySnapshot(upTo: number): void {
     this.#rejectWhere((index) => index <= upTo, leadershipLostError());
   }

@@ -7,7 +7,10 @@ interface Barrier {
 }
 
 export interface ReadBarriersOptions {
-  /** Requests a read index from the core, which eventually leads to `ready` or `failAll`. */
+  /**
+   * Requests a read index from the core. The driver later calls `ready` on success or `failAll` on
+   * failure.
+   */
   readonly requestReadIndex: (batch: number) => void;
   readonly waitApplied: (index: Index) => Promise<Index>;
 }

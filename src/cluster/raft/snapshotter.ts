@@ -69,8 +69,8 @@ export class Snapshotter {
   }
 
   /**
-   * Takes a snapshot or joins the one in progress. Returns the existing one if nothing was applied
-   * since.
+   * Takes a snapshot, or waits for the snapshot in progress. If no entries were applied since the
+   * latest snapshot, returns that snapshot's metadata.
    */
   async take(): Promise<SnapshotMeta> {
     this.#awaited = true;
@@ -84,7 +84,7 @@ export class Snapshotter {
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    await this.#running?.catch(() => {}); // logged already
+    await this.#running?.catch(() => {}); // `#run` has already logged the error
   }
 
   async #run(): Promise<SnapshotMeta> {

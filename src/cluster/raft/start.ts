@@ -5,7 +5,8 @@ import { recoverRaft, restoreRaft } from "./recover.ts";
 
 /**
  * Restores the stored state and starts the Raft node. Rejects with `corrupt` or `disk` if storage
- * is damaged or unreadable. With `recover`, may also reject like `recoverRaft`.
+ * is damaged or unreadable. If the `recover` option is set, errors from `recoverRaft` are also
+ * propagated.
  */
 export async function startRaft(options: RaftOptions): Promise<RaftNode> {
   const { storage, machine, clock, log, metrics, recover } = options;

@@ -23,8 +23,9 @@ export interface TickerOptions {
 }
 
 /**
- * Delivers Raft ticks, batching them while nothing is due. After a stall, it first lets the event
- * loop process pending I/O, so that a heartbeat received in the meantime prevents an election.
+ * Delivers Raft ticks, in batches when no deadline is due. After a stall, the ticker lets the event
+ * loop process pending I/O before the next tick. A heartbeat that arrived during the stall then
+ * prevents an unnecessary election.
  */
 export class Ticker {
   readonly #options: TickerOptions;
@@ -48,8 +49,8 @@ export class Ticker {
   }
 
   /**
-   * Delivers the ticks that passed while idle. Call before handling an event so that it sees the
-   * current time.
+   * Delivers the ticks that passed while the server was idle. Call this before handling an event,
+   * so that the core's clock is up to date.
    */
   catchUp(): void {
     const elapsed = this.#elapsed();

@@ -68,7 +68,7 @@ export class Tracer {
     this.progressed();
   }
 
-  /** Updates the trace after the entry may have progressed. */
+  /** Records any progress that the traced entry has made since the last call. */
   progressed(): void {
     const traced = this.#traced;
     if (traced === undefined) return;

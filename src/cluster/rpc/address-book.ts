@@ -2,8 +2,8 @@ import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import { MAX_ADDRESS_BOOK_ENTRIES } from "./limits.ts";
 
 /**
- * The source of an address, in increasing order of precedence. `hearsay` is relayed by another
- * server, and `member` comes from gossip.
+ * The ways in which a server's address can be learned, in increasing order of precedence. A
+ * `hearsay` address was relayed by another server, and a `member` address came from gossip.
  */
 export type AddressSource = "configured" | "hearsay" | "member" | "announced";
 

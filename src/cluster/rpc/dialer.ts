@@ -47,7 +47,8 @@ export class Dialer {
       opened = resolve;
       failed = reject;
     });
-    // A rejection before `connect` resolves is reported by the `await` below.
+    // Prevent an unhandled rejection if the handshake fails before `connect` resolves. The caller
+    // still receives the error.
     handshake.catch(() => undefined);
     await this.#network.connect(
       to.address,

@@ -99,7 +99,10 @@ export class FrameReader {
   #needed = headerBytes;
   #limit: number;
 
-  /** `limit` is the maximum frame size until `setLimit` is called. */
+  /**
+   * Creates a reader whose initial maximum frame size is `limit`. Use `setLimit` to change the
+   * maximum.
+   */
   constructor(limit: number, onFrame: (kind: number, body: Buffer) => void) {
     this.#limit = limit;
     this.#onFrame = onFrame;

@@ -84,8 +84,9 @@ export function decodeHello(bytes: Uint8Array): Hello {
 }
 
 /**
- * Validates the peer's hello. Returns the reason to reject it, or `undefined`. `dialed` is the
- * connection's purpose if this end opened it.
+ * Validates the peer's hello message. Returns a rejection reason, or `undefined` if the hello is
+ * acceptable. `dialed` is the purpose of an outgoing connection, or `undefined` for an incoming
+ * connection.
  */
 export function validatePeerHello(
   self: Pick<Hello, "id" | "datacenter">,

@@ -8,13 +8,13 @@ export const HELLO_TIMEOUT_MS = 5_000;
  */
 export const RPC_CONNECT_TIMEOUT_MS = 2_000;
 /**
- * Maximum frame size. Larger messages are split into parts, so that a Raft message waits for at
- * most one part.
+ * Maximum frame size. Larger messages are split into several frames, so that they delay a Raft
+ * message by at most one frame.
  */
 export const MAX_FRAME_BYTES = 64 * 1024;
 /**
- * Maximum size of a reassembled message, such as a recursive read of a large prefix. A larger
- * response becomes an error.
+ * Maximum size of a reassembled message, such as the response to a recursive read of a large
+ * prefix. A call whose response exceeds this size fails with an error.
  */
 export const MAX_RPC_MESSAGE_BYTES = 256 * 1024 * 1024;
 /** Maximum total size of the incomplete messages on one connection. */
@@ -44,7 +44,8 @@ export const MAX_QUEUED_RAFT_BYTES = 16 * 1024 * 1024;
 /** Maximum number of Raft messages buffered while dialing. */
 export const MAX_RAFT_MESSAGES_WHILE_DIALING = 64;
 /**
- * Flow-control window of a stream: the bytes that may be in flight before the reader grants more.
+ * Flow-control window of a stream. The sender may have this many bytes in flight before it must
+ * wait for credit from the reader.
  */
 export const STREAM_WINDOW_BYTES = 1024 * 1024;
 /**
@@ -64,8 +65,8 @@ export const MAX_ADDRESS_BOOK_ENTRIES = 256;
  */
 export const MAX_RPC_CONNECTIONS = 8_192;
 /**
- * Minimum interval between logged protocol errors for one host, and the maximum number of hosts to
- * track.
+ * Rate limits for logging protocol errors. Each host is logged at most once per interval, and at
+ * most `MAX_PROTOCOL_ERROR_HOSTS` hosts are tracked.
  */
 export const PROTOCOL_ERROR_LOG_INTERVAL_MS = 60_000;
 export const MAX_PROTOCOL_ERROR_HOSTS = 256;

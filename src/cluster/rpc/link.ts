@@ -31,12 +31,12 @@ import type { SIGN_CERTIFICATE } from "./signing.ts";
 const TLS_HANDSHAKE = 0x16;
 
 /**
- * One connection between two servers, or between a client and a server. After the handshake it
+ * A connection between two servers, or between a client and a server. After the handshake, it
  * carries calls, streams and Raft messages in both directions.
  *
- * A call rejects with the remote error's code and message, with `unavailable` if nothing was sent,
- * with `leadership-lost` and the message `EOF` if the connection broke in flight, or with
- * `timeout`.
+ * Remote errors keep their code and message. A call rejects with `unavailable` if nothing was sent,
+ * and with `timeout` if no response arrives in time. If the connection breaks during a call, the
+ * call rejects with `leadership-lost` and the message `EOF`.
  */
 export class Link {
   /** The dial target, or `undefined` for an incoming connection. */
@@ -347,7 +347,8 @@ export class Link {
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
     else if (kind !== FRAME_KIND.pong && !dispatchFrame(this.#frameTargets, kind, fields)) {
-      // A newer peer may send unknown frame kinds, and tolerates getting no response.
+      // Ignore unknown frame kinds. A peer with a newer version may send them and does not require
+      // a response.
       this.#host.logger.debug("Frame of unknown kind", { remote: this.remote, kind });
     }
   }

@@ -25,21 +25,21 @@ export interface RpcOptions {
 }
 
 /**
- * The target of a call: either a server ID, which is followed across address changes, or an address
- * with an optional datacenter.
+ * The target of a call. A target with a server ID reaches that server even if its address changes.
+ * Otherwise, the target is a fixed address with an optional datacenter.
  */
 export type RpcTarget =
   | { readonly id: NodeId; readonly address: string }
   | { readonly address: string; readonly datacenter?: string };
 
 export interface RpcCallOptions {
-  /** The call's timeout. Defaults to the method's. */
+  /** The timeout for this call. Defaults to the timeout defined for the RPC method. */
   readonly timeoutMs?: number;
   /**
-   * How long the server may block the call, as for a blocking query. Added to the timeout, plus 10%
-   * for the server's jitter.
+   * How long the server may block before responding, as in a blocking query. The call's timeout is
+   * extended by this duration, plus 10% to allow for the server's jitter.
    */
   readonly waitMs?: number;
-  /** Receives a function that cancels the call at both ends. */
+  /** Called with a function that cancels the call on both the client and the server. */
   readonly onCancel?: ((cancel: () => void) => void) | undefined;
 }

@@ -116,7 +116,7 @@ export class Peer {
     this.#host.dial(address).then(
       (link) => {
         this.#dialing = false;
-        // Another server may have taken over the address, which counts as a failed dial.
+        // Count the dial as failed if a different server now has this address.
         if (link.hello?.id === this.id) this.#failures = 0;
         else this.#failed(`${address} belongs to another server now`);
       },

@@ -40,7 +40,8 @@ export class Peers {
   }
 
   /**
-   * Adds a connection to its peer. Returns whether the server is new or has changed its address.
+   * Registers a connection with the server at its other end. Returns true if that server announced
+   * an address for the first time or announced a different address.
    */
   attach(link: Link, { id, address }: Hello): boolean {
     const moved = this.book.announced(id) !== address;

@@ -2,8 +2,8 @@ import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { MAX_PROTOCOL_ERROR_HOSTS, PROTOCOL_ERROR_LOG_INTERVAL_MS } from "./limits.ts";
 
 /**
- * Logs peers that speak another protocol, such as a Consul agent in the same pool. The log is
- * rate-limited per host, because they keep reconnecting.
+ * Logs connections from peers that use another protocol, such as Consul agents in the same gossip
+ * pool. Logging is rate-limited per host, because such peers reconnect repeatedly.
  */
 export class ProtocolErrorLog {
   readonly #clock: Pick<Clock, "now">;

@@ -9,8 +9,9 @@ interface Reply {
 }
 
 /**
- * Encodes responses as `[id, value]`. Many blocking queries often receive the same response, so the
- * last one is cached and an identical value is not encoded (or, in `ReplyReader`, decoded) again.
+ * Encodes responses as `[id, value]`. Blocking queries often receive identical responses, so the
+ * writer caches the last encoded value and reuses it. `ReplyReader` caches the last decoded value
+ * in the same way.
  */
 export class ReplyWriter {
   #last: Reply | undefined;

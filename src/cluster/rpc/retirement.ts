@@ -8,9 +8,10 @@ export interface DrainableLink {
 }
 
 /**
- * Closes a connection gracefully, without losing calls. Each end stops starting new calls and sends
- * a `retire` frame once its own calls have completed. The last end to do so closes the connection.
- * An older server never sends the frame, so the connection then stays open but unused.
+ * Closes a connection gracefully, without losing calls. Each side stops starting calls and sends a
+ * `retire` frame once its pending calls have completed. The side that finishes last closes the
+ * connection. Servers of older versions never send `retire`, so connections to them stay open but
+ * unused.
  */
 export class ConnectionDrainer {
   readonly #link: DrainableLink;

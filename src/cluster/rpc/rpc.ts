@@ -159,15 +159,16 @@ export class Rpc implements AsyncDisposable {
   }
 
   /**
-   * Sets the backend for calls from this cluster's servers, and the one for clients and other
-   * datacenters. Until then, calls fail with `no-leader`.
+   * Starts serving calls. `handler` serves this cluster's servers, and `externalHandler` serves
+   * clients and other datacenters. Calls that arrive before this method is called fail with
+   * `no-leader`.
    */
   serve(handler: Backend, externalHandler: Backend = handler): void {
     this.#handler = handler;
     this.#externalHandler = externalHandler;
   }
 
-  /** Applies the guard to all further handshakes and calls. */
+  /** Sets the `PeerGuard` that authorizes all subsequent handshakes and calls. */
   guard(guard: PeerGuard): void {
     this.#guard = guard;
   }
@@ -240,8 +241,8 @@ export class Rpc implements AsyncDisposable {
     options: RpcCallOptions = {},
   ): Promise<MethodResponse<M>> {
     const link = await this.#getLink(to);
-    // Responses are not validated, because the servers of a cluster trust each other, as they do
-    // for log entries.
+    // Responses are not validated. The servers of a cluster already trust each other's log entries,
+    // so they also trust each other's responses.
     const timeoutMs =
       options.timeoutMs ?? RPC_METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
     return (await link.call(method, request, {
@@ -265,7 +266,10 @@ export class Rpc implements AsyncDisposable {
     return restoreResponse(await (await this.#getLink(to)).upload(rest, body), "response");
   }
 
-  /** Sets the handler for certificate signing requests. Until then, they are rejected. */
+  /**
+   * Sets the handler for certificate signing requests. Signing requests are rejected until a
+   * handler is set.
+   */
   signCertificates(signer: CertificateSigner): void {
     this.#signer = signer;
   }
@@ -338,8 +342,8 @@ export class Rpc implements AsyncDisposable {
   }
 
   /**
-   * Applies new TLS settings. Open connections are replaced, and close once their calls have
-   * completed.
+   * Applies new TLS settings and opens a replacement for each open connection. Each old connection
+   * closes once its pending calls have completed.
    */
   secure(security: RpcSecurity): void {
     this.#security = security;
@@ -350,8 +354,8 @@ export class Rpc implements AsyncDisposable {
   #replace(link: Link, hello: Hello): void {
     const address = link.dialed?.address ?? (link.purpose === "cluster" ? hello.address : "");
     if (address === "") {
-      // An incoming connection cannot be redialed from here. Retire it if it violates the new
-      // settings, and let the peer reconnect.
+      // This server has no address at which to dial the peer. If the connection violates the new
+      // TLS settings, close it gracefully so that the peer reconnects.
       if (verifyIncomingPeer(this.#security, link.peer, hello) !== undefined) link.retire();
       return;
     }

@@ -65,7 +65,8 @@ export function verifyIncomingPeer(
 ): string | undefined {
   if (!security.verifyIncoming) return undefined;
   if (peer === undefined) return TLS_REQUIRED_MESSAGE;
-  // Verify the server name too, since a client posing as a server would receive all stored data.
+  // If the peer claims to be a server, also verify the name in its certificate. A client that posed
+  // as a server would receive all stored data.
   return purpose === "client" && peer.verifyError === undefined
     ? undefined
     : verifyServerPeer(security, peer, datacenter);

@@ -221,7 +221,8 @@ export class IncomingCalls {
         if (!this.#closed)
           this.#options.outbox.urgent(FRAME_KIND.creditUp, encodeMsgpack([id, bytes]));
       },
-      // The call's response already tells the sender to stop.
+      // No cancellation frame is needed, because the response to the call tells the sender to stop
+      // uploading.
       abandon: noop,
     });
     this.#uploads.set(id, body);

@@ -2,8 +2,8 @@ import type { TlsPeer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 /**
- * The RPC method that signs agent certificates. It is the only method not listed in `METHODS`,
- * because it depends on the connection's TLS identity and cannot be forwarded.
+ * The RPC method that signs agent certificates. It is the only method outside the shared method
+ * table, because it depends on the connection's TLS identity and cannot be forwarded.
  */
 export const SIGN_CERTIFICATE = "Certificate.Sign";
 export const SIGN_TIMEOUT_MS = 10_000;

@@ -21,8 +21,9 @@ const STALE_UPLOAD_PATTERN = /^restore-[0-9a-f-]{36}$/;
 export interface DataDirectory extends AsyncDisposable {
   readonly path: string;
   /**
-   * Returns the node ID, as Consul does: `wanted` if provided (it is then stored), else the
-   * contents of the `node-id` file, else a new ID.
+   * Returns the node ID, following Consul's rules. If `wanted` is provided, it is stored and
+   * returned. Otherwise, the ID is read from the `node-id` file, or generated if that file is
+   * missing.
    */
   nodeId(wanted: string | undefined): Promise<NodeId>;
 }
@@ -72,7 +73,10 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   };
 }
 
-/** Applies a change once the agent has started, or immediately if no start is in progress. */
+/**
+ * Applies a change to the data directory. If the agent is still starting, the change is deferred
+ * until startup succeeds.
+ */
 export function applyAfterStartup(
   encryption: DataEncryption | undefined,
   change: () => Promise<void>,

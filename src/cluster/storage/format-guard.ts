@@ -8,8 +8,9 @@ export interface VersionReader {
 }
 
 /**
- * Raises the format number before a log entry or snapshot of a newer log version reaches the disk.
- * An older build then refuses the data directory instead of failing on its contents.
+ * Raises the data directory's format version before writing a log entry or snapshot that has a
+ * newer log version. An older Kvorum build then refuses to open the directory, rather than failing
+ * on data that it cannot parse.
  */
 export class FormatGuard {
   readonly #file: FormatFile;

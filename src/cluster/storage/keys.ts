@@ -1,6 +1,7 @@
 /**
- * The key of the log's metadata (head) record. It sorts after all entry keys, which keeps the key
- * range of a new LevelDB table from overlapping older entries and triggering their compaction.
+ * The LevelDB key of the log's metadata (head) record. This key sorts after all entry keys.
+ * Otherwise, each new LevelDB table would overlap the key range of older entries and trigger their
+ * compaction.
  */
 export const HEAD_KEY = Buffer.from([0xff]);
 

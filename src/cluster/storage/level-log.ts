@@ -33,8 +33,9 @@ const EMPTY_HEAD: LogHead = {
 
 /**
  * The Raft log, stored in LevelDB. Every batch includes the head record and is synced. Only one
- * batch is in flight at a time, so a crash can tear only the newest, unacknowledged one. After a
- * failed write the disk state is unknown, and the log rejects all operations until it is reopened.
+ * batch is written at a time, so a crash can damage only the newest batch, which has not been
+ * acknowledged. After a failed write, the disk state is unknown and the log rejects all operations
+ * until it is reopened.
  */
 export class LevelLog implements RaftLog {
   readonly #options: LevelLogOptions;

@@ -17,7 +17,8 @@ export const COMPACT_BATCH_SEGMENTS = 2048;
 export const RECLAIM_THRESHOLD_BYTES = 8 * 1024 * 1024;
 
 /**
- * Segments read per LevelDB call while loading. A typical log takes a few dozen cross-thread calls.
+ * Number of segments read per LevelDB call while loading the log. Each call crosses to a worker
+ * thread, and loading a typical log takes a few dozen calls.
  */
 export const LOAD_BATCH_SEGMENTS = 512;
 
@@ -34,8 +35,8 @@ export const BLOCK_CACHE_BYTES = 1024 * 1024;
 export const SNAPSHOT_BLOCK_BYTES = 256 * 1024;
 
 /**
- * Bytes of a snapshot written between syncs. A single large sync at the end would stall the log's
- * syncs.
+ * Number of snapshot bytes written between syncs. Syncing the whole snapshot at the end would delay
+ * the syncs of the Raft log.
  */
 export const SNAPSHOT_SYNC_BYTES = 4 * 1024 * 1024;
 

@@ -50,7 +50,7 @@ async function readHead({
     if (marked > 0) throw new LogIntegrityError(`${marked} acknowledged batches are missing`);
     return undefined;
   }
-  // a plaintext head may start with the encryption marker by chance
+  // a plaintext head record can coincidentally start with the encryption marker
   const head = decodeHead(cipher.open(HEAD_LOCATION, bytes) ?? bytes);
   if (head === undefined) throw new LogIntegrityError("the head record fails its checksum");
   if (marked > head.sequence)
@@ -130,8 +130,8 @@ class SegmentChain {
   }
 
   /**
-   * Drops the entries from index `first` on. A segment that overlaps earlier ones means that the
-   * log was truncated there.
+   * Drops the entries at index `first` and later. This is needed when a segment overlaps earlier
+   * segments, which indicates that the log was truncated at that index.
    */
   #truncate(first: number): void {
     const keep = first - (this.entries[0]?.index ?? first);
@@ -154,8 +154,8 @@ class SegmentChain {
   }
 
   /**
-   * Restarts the log at this index. Throws if that would leave a gap after the last compacted
-   * entry.
+   * Discards the entries loaded so far and continues loading at `index`. Throws if there is a gap
+   * between the last compacted entry and `index`.
    */
   #begin(index: number): void {
     if (index > this.#compactedTo + 1) {

@@ -8,8 +8,8 @@ import type {
 } from "../raft/index.ts";
 
 /**
- * Opens non-persistent storage for `agent -dev`. Raft already holds the log in memory, so only the
- * newest snapshot is retained, for joining servers.
+ * Opens in-memory storage for `agent -dev`. Log writes are discarded because Raft already holds the
+ * log in memory. The newest snapshot is retained so that it can be sent to joining servers.
  */
 export function openMemory(): RaftStorage {
   return {

@@ -123,8 +123,8 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
 }
 
 /**
- * Copies a write-ahead log with a torn tail, because LevelDB rewrites it before we can tell whether
- * acknowledged data was lost.
+ * Backs up a write-ahead log whose last record is incomplete. LevelDB rewrites that log on open,
+ * before the agent can check whether acknowledged data was lost.
  */
 async function backUpTornLog(
   condition: LevelDbStatus,

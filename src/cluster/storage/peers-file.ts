@@ -50,8 +50,9 @@ export async function readPeersFile(files: Files, dataDir: string): Promise<Peer
 }
 
 /**
- * Converts a peers file to a Raft configuration. Server names, and the IDs of plain addresses, come
- * from the known configuration. Throws `config` if an address is unknown.
+ * Converts a peers file to a Raft configuration. Server names are looked up in `known`, as are
+ * server IDs if the file lists only addresses. Throws `config` if such an address is not in
+ * `known`.
  */
 export function toRaftConfiguration(file: PeersFile, known: Configuration): Configuration {
   const servers =

@@ -6,12 +6,12 @@ const MARK_BYTES = 16;
 const MAGIC = 0x4b56_4d31; // "KVM1"
 
 /**
- * Records the sequence number of the last synced batch in a file next to the log. It is written
- * after the sync and is not synced itself, so it is never ahead of the log. If it exceeds what the
- * log holds, acknowledged batches were lost.
+ * A marker file that records the sequence number of the last synced log batch. The marker is
+ * written after each log sync but is not synced itself, so it is never ahead of the log. A marker
+ * that is ahead of the log at startup means that acknowledged batches were lost.
  *
- * It survives a process crash. A power failure may leave an older number, which only weakens the
- * check.
+ * The marker survives a process crash. A power failure may leave an older number, which only makes
+ * the data loss check less sensitive.
  */
 export class SyncMarkerFile {
   readonly #file: FileHandle;

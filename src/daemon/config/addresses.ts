@@ -56,7 +56,7 @@ export function readPorts(reader: ConfigReader): Ports {
 
 /**
  * Resolves all addresses: expands templates, rejects host names and derives defaults. Throws
- * `ConfigError` for fatal errors and records the others in `reader`.
+ * `ConfigError` for fatal errors. Non-fatal errors are recorded in `reader`.
  */
 export function readAddresses(
   reader: ConfigReader,
@@ -288,7 +288,8 @@ function expandTemplate(reader: ConfigReader, key: string, interfaces: ListInter
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     reader.errors.push(`${key}: ${error.message}`);
-    return "127.0.0.1"; // Never used, because the error above aborts startup.
+    // This placeholder is never used, because the recorded error aborts startup.
+    return "127.0.0.1";
   }
 }
 

@@ -14,7 +14,10 @@ import type { TlsSettings } from "./tls.ts";
  * configuration.
  */
 export interface AutoConfig extends SettingValues<typeof AUTO_CONFIG_SETTINGS> {
-  /** How a server authorizes auto-config requests, or `undefined` if it rejects them all. */
+  /**
+   * The settings that a server uses to authorize auto-config requests. If `undefined`, the server
+   * rejects all such requests.
+   */
   readonly authorization: AutoConfigAuthorization | undefined;
 }
 

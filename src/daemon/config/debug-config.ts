@@ -48,7 +48,10 @@ export function buildDebugConfig(
   };
 }
 
-/** Returns the settings that define a `shown` name. A dot in the name creates a nested object. */
+/**
+ * Returns the values of the settings that `agent/self` reports, keyed by their `shown` attribute. A
+ * dot in that attribute creates a nested object.
+ */
 function getDebugSettings(reader: ConfigReader): JsonObject {
   const all: Record<string, JsonValue> = {};
   for (const { shown, show } of ALL_SETTINGS) {

@@ -68,8 +68,8 @@ function decodeObject(
   const out: Record<string, SettingValue> = {};
   for (const [written, value] of Object.entries(raw)) {
     const named = getCanonicalKey(written, keys);
-    // If a key appears in two spellings, the canonical one wins and the other is reported as
-    // unknown.
+    // If a key appears under both its canonical name and an alias, use the canonical name and
+    // report the alias as an unknown key.
     const key =
       named !== undefined && named !== written && Object.hasOwn(raw, named) ? undefined : named;
     const kind = key === undefined ? undefined : keys.kinds.get(key);

@@ -2,8 +2,8 @@ import { buildSettingsTree, type SettingsTree, type SettingValue } from "./setti
 import { ALL_SETTINGS } from "./table/index.ts";
 
 /**
- * Default values. Settings with a legacy name are omitted, so that a default does not override a
- * value set under that name.
+ * The default values of settings. Settings that also have a legacy key are omitted, because their
+ * default would override a value set under the legacy key.
  */
 export const DEFAULT_SETTINGS: SettingsTree = buildDefaults("default");
 /** Defaults for `-dev` mode. Files and flags override them. */

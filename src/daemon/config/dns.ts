@@ -47,7 +47,10 @@ function serviceTtls(reader: ConfigReader): Readonly<Record<string, number>> {
   );
 }
 
-/** Parses a TTL. Returns 0 for an invalid duration, which `section-rules.ts` reports. */
+/**
+ * Parses a TTL. Returns 0 for an invalid duration; the validation in `section-rules.ts` reports
+ * that error.
+ */
 function ttlMs(text: string): number {
   try {
     return durationToMs(parseDuration(text));

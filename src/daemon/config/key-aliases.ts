@@ -6,8 +6,8 @@ interface KeyAlias {
   /** The dotted key in another Consul version. */
   readonly from: string;
   /**
-   * The equivalent key in Kvorum, or `undefined` to ignore a setting that only requests the
-   * existing behavior.
+   * The equivalent key in Kvorum. If `undefined`, the setting is ignored, because Kvorum always
+   * behaves as the setting requests.
    */
   readonly to: string | undefined;
   /** Converts the value. Returns `undefined` if the value is not supported. */
@@ -49,8 +49,8 @@ const KEY_ALIASES: readonly KeyAlias[] = [
 ];
 
 /**
- * Sections that have no keys in this version. Any keys left in them are reported with their full
- * path.
+ * Sections from other Consul versions that Kvorum does not have. Keys that remain in these sections
+ * after translation are reported as unknown, with their full path.
  */
 const FOREIGN_SECTIONS = ["rpc"];
 
@@ -74,7 +74,8 @@ export function translateKeyAliases(raw: JsonObject): {
   }
   for (const key of Object.keys(settings))
     if (DEFINITIONS.has(key.toLowerCase())) settings[key] = withArgs(key, settings[key] ?? null);
-  // The dot in this key, which Consul had from 1.9 to 1.12, cannot be part of a path.
+  // Consul 1.9 to 1.12 had this key. It is removed separately because its name contains a dot, so
+  // it cannot be written as a dotted path.
   take(settings, ["telemetry", "disable_compat_1.9"]);
   const tlsDefaults = isJsonObject(unwrapBlock(getAtPath(settings, ["tls"]) ?? null))
     ? take(settings, ["tls", "defaults"])
@@ -90,7 +91,10 @@ function tlsVersion(raw: JsonValue): JsonValue {
   return typeof raw === "string" ? raw.replace(/^TLSv1_([0-3])$/i, "tls1$1") : raw;
 }
 
-/** Keys that hold check definitions, followed by the keys that can contain them. */
+/**
+ * `CHECKS` lists the keys that hold check definitions. `DEFINITIONS` adds the keys under which
+ * checks can be nested.
+ */
 const CHECKS = new Set(["check", "checks"]);
 const DEFINITIONS = new Set([...CHECKS, "service", "services", "connect", "sidecar_service"]);
 

@@ -102,7 +102,10 @@ export async function loadDefinitions(
   };
 }
 
-/** Adds the skipped files to the error of `build`, because they may hold the missing settings. */
+/**
+ * Runs `build`. If it throws a `ConfigError`, appends the list of skipped files to the message,
+ * because those files may contain the missing settings.
+ */
 function explainSkippedFiles(
   skipped: readonly string[],
   build: () => RuntimeConfig,
@@ -212,7 +215,8 @@ export function parseSource(
 ): ConfigSource {
   try {
     const raw = format === "hcl" ? parseHcl(text) : parseJsonSettings(text);
-    // A bare service definition is validated later, by its consumer.
+    // Do not validate a bare service definition here. The code that uses the definition validates
+    // it later.
     return {
       name,
       settings:

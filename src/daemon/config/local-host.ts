@@ -80,7 +80,8 @@ function withoutCarrier(
   const noCarrierNames = names.filter(
     (name) => !withCarrier.some((one) => one.name === name) && readFlags(name).flags?.up !== false,
   );
-  // The common case. Skip the routing tables, which can be large on a router.
+  // Usually every interface has a carrier. In that case, avoid reading the routing tables, which
+  // can be large on a router.
   if (noCarrierNames.length === 0) return [];
   const known = withCarrier.map(({ address }) => address);
   return findNoCarrierAddresses(readNetTables(), noCarrierNames, known).map((one) => ({

@@ -7,8 +7,8 @@ export interface ConfigSource {
 }
 
 /**
- * Keys whose values are replaced instead of merged. Merging two checks would produce a third that
- * neither source defined.
+ * Keys whose values are replaced instead of merged. For example, merging two `check` objects would
+ * produce a check that neither source defined.
  */
 const REPLACED_KEYS: ReadonlySet<string> = new Set(["check", "service", "ca_config", "soa"]);
 

@@ -39,7 +39,8 @@ export function findNoCarrierAddresses(
     .flatMap((address): readonly NoCarrierAddress[] => {
       const number = fromDotted(address);
       const network = networks.find(({ to, mask }) => (number & mask) >>> 0 === to);
-      // An address without a subnet has no route that identifies its interface.
+      // An address without a subnet has no route that identifies its interface. Such an address can
+      // be attributed only if exactly one interface has no carrier.
       const name = network?.name ?? (noCarrierNames.length === 1 ? noCarrierNames[0] : undefined);
       return name === undefined || !noCarrierNames.includes(name)
         ? []

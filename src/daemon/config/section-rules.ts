@@ -14,7 +14,7 @@ const CIPHERS: ReadonlySet<string> = new Set(
 
 /** Validates individual sections and records errors in `reader`. */
 export function validateConfigSections(reader: ConfigReader): void {
-  // Also validates settings that have not been read yet.
+  // Read every setting, because reading validates it and some settings have not been read yet.
   for (const setting of ALL_SETTINGS) setting.read(reader);
   for (const [service, ttl] of Object.entries(reader.stringMap("dns_config.service_ttl")))
     reader.durationText(`dns_config.service_ttl[${JSON.stringify(service)}]`, ttl);

@@ -73,7 +73,8 @@ function resolveInterface(
   // interface's own ca_path, and the interface would trust the wrong CA.
   const caSection =
     reader.has(`${section}ca_file`) || reader.has(`${section}ca_path`) ? section : "";
-  // As in Consul 1.8, the top-level settings can enable verification but not disable it.
+  // As in Consul 1.8, verification is enabled if either top-level setting is true, so one setting
+  // cannot turn off the other.
   const verifiesByDefault =
     reader.bool("verify_incoming") ||
     reader.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");

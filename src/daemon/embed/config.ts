@@ -45,8 +45,8 @@ export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConf
 }
 
 /**
- * Returns the full configuration behind `config`. Throws `KvorumError` if it did not come from
- * `loadConfig`.
+ * Returns the full configuration that corresponds to `config`. Throws `KvorumError` if `config` was
+ * not returned by `loadConfig`.
  */
 export function getLoadedConfig(config: AgentConfig): LoadedConfig {
   const found = loaded.get(config);
@@ -81,7 +81,8 @@ export function loadWithPorts(
     ]),
   );
   const virtualFiles = new Map<string, Settings>([
-    // A library must not take over the host's Docker Engine unless it is configured to.
+    // Disable containers by default, so that an embedded agent uses the host's Docker Engine only
+    // if the caller configures it.
     [DEFAULTS_FILE, { engine: "none" }],
     [DEV_PORTS_FILE, { ports: Object.fromEntries(DEV_PORTS.map((name) => [name, free[name]])) }],
     [SETTINGS_FILE, Object.keys(ports).length === 0 ? settings : { ...settings, ports }],

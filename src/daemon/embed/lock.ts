@@ -69,7 +69,8 @@ export async function acquireLock(
         throw error;
       }
     }
-    // The wait was canceled, or the session was lost and the loop creates a new one.
+    // Either the wait was canceled or the session was lost. If the session was lost, the next
+    // iteration creates a new one.
     await session[Symbol.asyncDispose]();
   }
 }

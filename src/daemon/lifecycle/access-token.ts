@@ -37,7 +37,7 @@ export async function runTokenRenewal(
           nodeId,
           options: { datacenter: "", token },
         });
-        // An operator may have set a different agent token.
+        // Replace the agent token only if an operator has not set a different one.
         if (agent.tokens.all.agent === token) agent.tokens.set({ agent: next.secretId });
         await store(next);
         logger.info("Renewed the access token of this node");

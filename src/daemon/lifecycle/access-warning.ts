@@ -13,7 +13,8 @@ export function getAccessWarning(
   membership: Membership | undefined,
 ): string | undefined {
   const cluster = "state" in agent ? agent.state.swarm.cluster().value : undefined;
-  // A cluster that was formed from configuration files has no swarm certificates.
+  // No warning applies to a cluster that was formed from configuration files, because it has no
+  // swarm certificates.
   if (cluster === undefined || membership?.identity === undefined) return undefined;
   if (cluster.restricted !== true) return UNRESTRICTED;
   return REPORTS_CONNECTION_OWNERS || agent.callers.aclsDenyByDefault ? undefined : UNIDENTIFIED;

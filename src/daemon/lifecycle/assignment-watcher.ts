@@ -35,9 +35,9 @@ export class AssignmentWatcher {
   }
 
   /**
-   * Returns the full assignments once their index differs from `index`, or immediately if it is 0.
-   * After a few minutes they are returned unchanged, so that consumers can reconcile. Rejects if
-   * either signal aborts or no server responds.
+   * Returns the node's full assignments once their index differs from `index`, or immediately if
+   * `index` is 0. If nothing changes for a few minutes, returns the unchanged assignments so that
+   * consumers can reconcile. Rejects if either signal aborts or no server responds.
    */
   async read(index: number, signal: AbortSignal): Promise<ReadResponse<Assignments>> {
     if (this.#known !== undefined && this.#known.meta.index !== index) return this.#known;

@@ -78,7 +78,10 @@ export class Autolock implements Disposable {
   }
 }
 
-/** Applies an unlock key, or turns autolock off if it is empty. Logs a failure. */
+/**
+ * Applies an unlock key, or disables autolock if the key is empty. Errors are logged rather than
+ * thrown.
+ */
 export async function setUnlockKey(
   encryption: DataEncryption,
   key: string,

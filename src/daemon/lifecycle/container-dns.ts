@@ -26,8 +26,8 @@ export interface ContainerDnsOptions {
 
 /**
  * Starts the DNS server on the overlay gateway, which resolves swarm service and catalog names for
- * containers. It refuses other queries, so that containers fall back to the host's name servers,
- * which this function returns. Returns `undefined` if the server cannot start.
+ * containers. The server refuses all other queries, so that containers fall back to the host's name
+ * servers. Returns those name servers, or `undefined` if the DNS server cannot start.
  */
 export async function startContainerDns(
   scope: Scope,
@@ -37,7 +37,8 @@ export async function startContainerDns(
   const { domain, altDomain, translateWanAddrs } = config.dns;
   const servers = await readNameServers(platform.files);
   const reachable = servers.filter((server) => !isLoopback(server));
-  // Containers cannot reach loopback name servers, so the agent forwards to them.
+  // Containers cannot reach name servers on the host's loopback interface. If the host has no other
+  // name servers, the agent forwards the containers' queries to the loopback ones.
   const recursors =
     reachable.length > 0
       ? []

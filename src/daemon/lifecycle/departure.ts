@@ -26,7 +26,8 @@ export async function handOverTasks({
   tasks,
   logger,
 }: DepartureContext): Promise<void> {
-  // A removed node's tasks are already gone, and a lone node has no peer to take them over.
+  // Skip the handover if the node was removed, because its tasks are already gone, or if no other
+  // node can take over the tasks.
   if (admission.rejection !== "" || isAloneOrLeaderless(agent)) return;
   try {
     // After a recent role change, wait for the agent to resume its tasks first.

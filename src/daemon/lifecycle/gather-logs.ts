@@ -40,9 +40,9 @@ const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
 ];
 
 /**
- * Streams task logs from all nodes as they arrive, in order per task. Unresponsive nodes are
- * reported and skipped. Ends when all other nodes have finished or, with `follow`, when the signal
- * aborts.
+ * Streams task logs from all nodes as they arrive. The lines of each task stay in order.
+ * Unresponsive nodes are reported and skipped. The stream ends when all responsive nodes have
+ * finished or, with `follow`, when the signal aborts.
  */
 export async function* gatherLogs(
   source: LogSource,
@@ -60,7 +60,7 @@ export async function* gatherLogs(
   const pending = new PendingTasks(logOptions.follow);
   await take(true);
   for (let first = true; !signal.aborted; first = false) {
-    // Following a service includes tasks that are created later.
+    // In follow mode, list the tasks on every iteration to pick up newly created ones.
     if ((first || logOptions.follow) && pending.add(await listTasksWithOutput(backend, source)))
       await backend.call("Event.Fire", {
         name: LOGS_EVENT,
@@ -96,7 +96,7 @@ export async function* gatherLogs(
 interface LostNode {
   readonly id: string;
   readonly name: string;
-  /** One of the tasks that the node ran. */
+  /** The ID of one of the tasks that ran on this node. */
   readonly taskId: string;
 }
 

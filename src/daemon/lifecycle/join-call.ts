@@ -44,7 +44,8 @@ async function dial(address: string): Promise<TLSSocket> {
   const { host, port } = parseAddress(address);
   try {
     const tcp = await connectTo(host, port, { timeoutMs: JOIN_REQUEST_TIMEOUT_MS });
-    // The join token names the CA to trust, so `verifyManagerCa` verifies the peer instead.
+    // Skip the standard certificate verification. `verifyManagerCa` later verifies the peer against
+    // the CA that the join token identifies.
     const socket = connect({ socket: tcp, rejectUnauthorized: false });
     socket.setTimeout(JOIN_REQUEST_TIMEOUT_MS, () =>
       socket.destroy(Object.assign(new Error("timeout"), { code: "ETIMEDOUT" })),

@@ -39,14 +39,14 @@ export interface JoinListenerOptions {
 const WRITE = { datacenter: "", token: "" } as const;
 const DAY_MS = 86_400_000;
 /**
- * Joining nodes present no certificate. An empty list keeps Node from loading the public CAs, which
- * takes 40 ms.
+ * The listener needs no trusted CAs, because joining nodes present no certificate. Passing an empty
+ * list saves the 40 ms that Node would spend loading the public CAs.
  */
 const NO_CAS = { ca: [] };
 
 /**
- * Starts the join listener. On failure, logs a warning and returns `undefined`, since a manager
- * also works without it.
+ * Starts the join listener. On failure, logs a warning and returns `undefined`, because a manager
+ * can run without the listener.
  */
 export async function startJoinListener(
   options: JoinListenerOptions,
@@ -65,8 +65,8 @@ export async function startJoinListener(
 }
 
 /**
- * Listens for join requests over TLS, presenting the cluster's CA, and has the leader validate
- * their secrets. Rejects with `unavailable`.
+ * Listens for join requests over TLS and presents the cluster's CA certificate to clients. The
+ * leader validates the secret in each request. Rejects with `unavailable`.
  */
 async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   const { agent, signal } = options;

@@ -83,7 +83,8 @@ async function waitForAdmission(node: SwarmNode): Promise<void> {
   try {
     await node.settled();
   } catch {
-    // The membership is stored, and the agent keeps retrying in the background.
+    // The join is not rolled back: the membership is already stored, and the agent keeps retrying
+    // in the background.
     throw new SwarmRequestError(
       500,
       'Timeout was reached before node joined. The attempt to join the swarm will continue in the background. Use the "docker info" command to see the current swarm status of your node.',

@@ -43,7 +43,10 @@ export class KubernetesListener implements AsyncDisposable {
     this.#check();
   }
 
-  /** Opens the listener. `adminToken` may come from a write that this server has not yet applied. */
+  /**
+   * Opens the listener. The caller passes `adminToken` because this server may not yet have applied
+   * the write that stored the token.
+   */
   async open(adminToken: string): Promise<KubernetesEndpoint> {
     if (this.#adminToken !== "" && adminToken !== "" && adminToken !== this.#adminToken)
       this.#server?.disconnectClients();
@@ -135,7 +138,8 @@ export class KubernetesListener implements AsyncDisposable {
       now,
       lifetimeMs: KUBERNETES_CERTIFICATE_LIFETIME_MS,
     });
-    // The cross-signed CA keeps kubeconfigs from before a CA rotation working for now.
+    // During a CA rotation, include the cross-signed CA certificate so that kubeconfigs that trust
+    // the old CA keep working.
     server.setCertificate([certificate, rotation?.crossSigned ?? ""].join("\n"), key);
     this.#issued = { certificate, issuer: authority.certificate };
   }

@@ -4,13 +4,16 @@ export const MAX_JOIN_RESPONSE_BYTES = 4 * 1024 * 1024;
 export const ADMISSION_RETRY_MS = 500;
 /** Maximum staleness of a server that serves a node's assignments. */
 export const MAX_ASSIGNMENT_STALENESS_MS = 10_000;
-/** Retry delay after the swarm has rejected the node, which only an operator can fix. */
+/**
+ * Retry delay after the swarm has rejected the node. Only an operator can fix the cause of such a
+ * rejection.
+ */
 export const ADMISSION_REJECTED_RETRY_MS = 10_000;
 /** How long `swarm init` and `swarm join` wait for the node to be admitted. Matches Docker. */
 export const ADMISSION_TIMEOUT_MS = 20_000;
 /**
- * How long `swarm init` and `swarm join` wait for the admitted node to report its description. It
- * never does if Docker Engine is down.
+ * How long `swarm init` and `swarm join` wait for the admitted node to report its description. The
+ * node never reports one if Docker Engine is down.
  */
 export const NODE_DESCRIPTION_TIMEOUT_MS = 5_000;
 /** Lifetime of the join listener's certificate, which is renewed halfway through. Matches Swarm. */
@@ -47,8 +50,8 @@ export const MAX_DRAIN_RPC_WAIT_MS = 10_000;
  */
 export const CONTAINER_DNS_ANSWER_LIMIT = 100;
 /**
- * How long a leaving node waits for its tasks to run elsewhere. That may need an image pull, but a
- * leave that takes minutes would look stuck.
+ * How long a leaving node waits for its tasks to start on other nodes. Starting them may require a
+ * slow image pull, but the timeout is short so that the leave does not appear to hang.
  */
 export const TASK_HANDOVER_TIMEOUT_MS = 10_000;
 /** Interval at which a leaving node checks whether its tasks have moved to other nodes. */
@@ -64,11 +67,17 @@ export const CATCH_UP_TIMEOUT_MS = 10_000;
  * Poll interval while catching up. A follower usually learns of a commit within a few milliseconds.
  */
 export const CATCH_UP_POLL_INTERVAL_MS = 10;
-/** The Kubernetes API's certificate is kept in memory, and renewed after half of this time. */
+/**
+ * Lifetime of the Kubernetes API's certificate. The certificate is kept in memory and is renewed
+ * halfway through its lifetime.
+ */
 export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
 /** Interval at which the Kubernetes listener checks its certificate and retries a taken port. */
 export const KUBERNETES_CHECK_MS = 60_000;
-/** Waiting checks of the Kubernetes listener. Each takes milliseconds. */
+/**
+ * Maximum number of queued checks of the Kubernetes listener's state. Each check takes
+ * milliseconds.
+ */
 export const MAX_QUEUED_KUBERNETES_CHECKS = 256;
 /** Timeout for resolving the target of an endpoint's external name. Clients retry after 5 s. */
 export const EXTERNAL_NAME_TIMEOUT_MS = 2_000;

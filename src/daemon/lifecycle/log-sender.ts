@@ -88,7 +88,8 @@ export class LogSender {
       const request = { nodeId, session, pieces: [{ taskId, ...chunk }], options: WRITE };
       return (await backend.call("Swarm.TellLogs", request)).isWanted;
     };
-    // Respond immediately, so that this node is not reported as missing while it reads the logs.
+    // Send an empty chunk immediately, so that this node is not reported as missing while it is
+    // still reading the logs.
     if (!(await send({ lines: [], isLast: false, fault: "" }))) return;
     let fault = "";
     try {

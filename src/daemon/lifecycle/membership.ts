@@ -12,7 +12,10 @@ export interface Membership {
   readonly role: NodeRole;
   readonly nodeId: string;
   readonly datacenter: string;
-  /** Whether this node must bootstrap the cluster, which has not been confirmed to exist yet. */
+  /**
+   * Whether this node must bootstrap the cluster. It stays true until the cluster is confirmed to
+   * exist.
+   */
   readonly founds: boolean;
   /** The initial settings of the cluster to bootstrap. */
   readonly founding?: ClusterOptions | undefined;
@@ -40,10 +43,15 @@ export interface Membership {
 }
 
 /**
- * The agent's swarm membership, or one of these states: \n`configured`: the configuration files and
- * flags determine the agent's cluster. \n`alone`: the agent ran `swarm leave`. It is in no swarm
- * until it joins one, or restarts with a configuration that joins one. \n`locked`: the data
- * directory needs the unlock key. The agent is in no cluster until it is unlocked.
+ * The agent's swarm membership, or one of these states:
+ *
+ * `configured`: the configuration files and flags determine the agent's cluster.
+ *
+ * `alone`: the agent ran `swarm leave`. It is in no swarm until it joins one, or restarts with a
+ * configuration that joins one.
+ *
+ * `locked`: the data directory needs the unlock key. The agent is in no cluster until it is
+ * unlocked.
  */
 export type MembershipState = "configured" | "alone" | "locked" | Membership;
 

@@ -6,7 +6,10 @@ import { ADMISSION_TIMEOUT_MS } from "./limits.ts";
 /** Tracks whether the cluster has admitted this agent as a node, and lets callers wait for that. */
 export class NodeAdmission {
   readonly #clock: Clock;
-  /** Waiters receive `undefined` if the agent stops first. */
+  /**
+   * Callbacks that wait for admission. They receive `undefined` if the agent stops before the node
+   * is admitted.
+   */
   readonly #waiting = new Set<(admitted: NodeAdmissionResult | undefined) => void>();
   #admitted: NodeAdmissionResult | undefined;
   #rejection = "";

@@ -14,8 +14,8 @@ import {
 type NodeTasksOptions = Omit<TaskRunnerOptions, "nodeId" | "work" | "nameServers">;
 
 /**
- * Manages this node's tasks for one run of the agent, during which the node ID may change. The
- * tasks keep running after it is disposed.
+ * Manages this node's tasks for one run of the agent. The node ID may change during a run.
+ * Disposing of this object does not stop the tasks.
  */
 export class NodeTasks implements AsyncDisposable {
   readonly #options: NodeTasksOptions;
@@ -28,7 +28,8 @@ export class NodeTasks implements AsyncDisposable {
   constructor(options: NodeTasksOptions) {
     this.#options = options;
     this.#logger = options.logger;
-    // Containers that outlived the previous agent need DNS before any server is reachable.
+    // Start DNS now, without waiting for a server, because containers from the agent's previous run
+    // may still be running and need it.
     if (options.overlay?.hasContainers === true)
       runInBackground(this.#startContainerDns(), (error) =>
         this.#logger.error("Failed to start DNS for containers", { error: getErrorMessage(error) }),

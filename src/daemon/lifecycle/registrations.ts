@@ -42,7 +42,8 @@ export class TaskRegistrations implements TaskRegistrar {
     const { id, isReady } = instance;
     const options = { replaceExistingChecks: true, isTask: true };
     const registered = local?.registerService(toServiceDefinition(instance), options);
-    // A repeated registration keeps the status of the check, so the status is set separately.
+    // Report the check's status separately, because registering a service again does not change the
+    // status of its existing check.
     const reported =
       isReady === undefined
         ? undefined

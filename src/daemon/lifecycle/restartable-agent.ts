@@ -99,8 +99,8 @@ export class RestartableAgent implements AsyncDisposable {
   }
 
   /**
-   * Calls `attach` with the current agent and each later one. Its result is disposed before that
-   * agent stops.
+   * Calls `attach` for the current agent, and again after each restart. The value that `attach`
+   * returns is disposed before the corresponding agent stops.
    */
   onAgent(attach: (agent: RunningNode | RunningClient) => Disposable): void {
     this.#listeners.add(attach);
@@ -113,8 +113,9 @@ export class RestartableAgent implements AsyncDisposable {
   }
 
   /**
-   * Restarts the agent with a new membership. If that fails, restarts it with the previous one and
-   * rejects with the error. Rejects with `unavailable` if a signal stopped it meanwhile.
+   * Restarts the agent with a new membership. If the restart fails, restarts the agent with the
+   * previous membership and rejects with the error. Rejects with `unavailable` if a signal stops
+   * the agent during the change.
    */
   async change(change: MembershipChange): Promise<void> {
     const before = this.#state;

@@ -18,7 +18,10 @@ export interface NodeSessionOptions {
   /** Called when the cluster has admitted this node. */
   readonly onAdmitted: (admitted: NodeAdmissionResult, work: AssignmentWatcher) => void;
   readonly onRefused: (reason: string) => void;
-  /** The node's ID before this session. If that is unknown, an ID that matches no node. */
+  /**
+   * The node's ID before this session started. If the ID is unknown, this is a placeholder that
+   * matches no node.
+   */
   readonly previousNodeId: string;
   /** Called once when the cluster has confirmed that the node was removed. */
   readonly onRemoved: (nodeId: string) => void;
@@ -84,8 +87,9 @@ export class NodeSession implements AsyncDisposable {
   }
 
   /**
-   * Reports the removal if the leader does not know the node. A rejected admission alone could also
-   * be a permission problem, which must not stop running tasks.
+   * Asks the leader whether this node still exists, and calls `onRemoved` if it does not. A
+   * rejected admission is not proof of removal: it may be caused by a permission problem, which
+   * must not stop running tasks.
    */
   async #checkRemoval(signal: AbortSignal): Promise<void> {
     const { agent, logger, onRemoved } = this.#options;

@@ -143,7 +143,8 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       }),
       async [Symbol.asyncDispose]() {
         await engineApi?.[Symbol.asyncDispose]();
-        // Without a data directory, the next agent could not adopt the tasks.
+        // Stop the tasks if there is no data directory, because the agent could not adopt them
+        // after a restart.
         if (dataDir === "") await node.endTasks();
         await scope[Symbol.asyncDispose]();
       },

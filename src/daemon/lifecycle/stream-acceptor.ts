@@ -42,7 +42,10 @@ export class StreamAcceptor {
     this.#run(this.#poll().finally(() => (this.#isPolling = false)));
   }
 
-  /** Polls until a poll times out, so that streams in quick succession need no gossip. */
+  /**
+   * Polls the leader for offered streams until a poll returns none. Streams that are opened in
+   * quick succession are therefore picked up without waiting for another gossip event.
+   */
   async #poll(): Promise<void> {
     const { backend, nodeId, signal } = this.#options;
     const request = { nodeId, options: { datacenter: "", token: "" } };

@@ -76,8 +76,8 @@ export class SwarmNode implements AsyncDisposable {
   readonly #credentials: NodeCredentials;
   readonly #changes = new SerialQueue(MAX_QUEUED_MEMBERSHIP_CHANGES);
   /**
-   * The load balancer for published ports. It outlives the agent, so that client connections
-   * survive role changes.
+   * The load balancer for published ports. It keeps running when the agent restarts, so that client
+   * connections survive role changes.
    */
   readonly #traffic: TrafficRouter;
   #tasks: NodeTasks | undefined;
@@ -110,7 +110,8 @@ export class SwarmNode implements AsyncDisposable {
       ...getPublishOptions(this.agent.config),
     });
     deps.inner.onAgent((agent) => this.#attach(agent));
-    // Release all waiters, or the process could not exit.
+    // Reject all callers that are still waiting. Otherwise they would prevent the process from
+    // exiting.
     void deps.inner.stopped.then(() => this.#admission.end());
   }
 

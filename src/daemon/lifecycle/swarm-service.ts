@@ -31,7 +31,9 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: async (request) => {
       const response = await forwardToLeader(node.agent, { backend: backend(), request, token });
-      // The leader never sees a malformed write, and a missing permission takes precedence.
+      // A malformed write is rejected before it reaches the leader, which normally checks
+      // permissions. Check them here so that an unauthorized caller gets a permission error rather
+      // than a validation error.
       if (request.method !== "GET" && response.status >= 400)
         await node.agent.access?.checkSwarm(token, "change");
       if (isUnlockKeyRequest(request)) await node.syncUnlockKey();
@@ -76,7 +78,8 @@ async function forwardToLeader(
       error.code !== "no-leader"
     )
       throw error;
-    await agent.access?.checkSwarm(token, "events"); // the same permission as any other swarm read
+    // Require the same permission as for any other swarm read.
+    await agent.access?.checkSwarm(token, "events");
     return listNetworks({
       view: agent.state.swarm.view(),
       request,

@@ -243,7 +243,7 @@ function getTaskDirectory({ dataDir, bindAddr, ports }: RuntimeConfig, userId: n
     : join(dataDir, "tasks");
 }
 
-/** Returns a promise that only rejects, when the signal aborts. */
+/** Returns a promise that never resolves, and rejects when the signal aborts. */
 function rejectOnAbort(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     const end = (): void =>

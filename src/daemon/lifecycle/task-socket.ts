@@ -36,10 +36,16 @@ export class TaskSocket {
   readonly #options: TaskSocketOptions;
   readonly #path: string;
   readonly #replacedPaths: ReadonlySet<string>;
-  /** Rewritten tasks by original, so that an unchanged task keeps its identity. */
+  /**
+   * Caches the rewritten copy of each task, so that an unchanged task always maps to the same
+   * object.
+   */
   readonly #rewritten = new WeakMap<TaskRow, TaskRow>();
   #isServing = false;
-  /** Starts as true, because an earlier run of the agent may have left a relay. */
+  /**
+   * Whether a socket relay may be running. It is initially true, because an earlier run of the
+   * agent may have left one behind.
+   */
   #mayHaveRelay = true;
 
   constructor(scope: Scope, options: TaskSocketOptions) {
@@ -83,7 +89,8 @@ export class TaskSocket {
     const { directory, engine = DEFAULT_DOCKER_HOST, swarm, platform } = this.#options;
     const target = resolve(directory, "api.sock");
     if (!this.#isServing) {
-      // The `host` rule was checked when the mount was granted, so the local engine stays open.
+      // Allow access to the local engine without an ACL check. The `host` permission was already
+      // checked when the mount was authorized.
       const port = { ...swarm, checkHost: async () => undefined };
       const api = await openEngineApi({ api: `unix://${target}`, engine, port, platform });
       if (this.#scope.closed) return api[Symbol.asyncDispose]();
@@ -99,7 +106,10 @@ export class TaskSocket {
     return Type === "bind" && this.#replacedPaths.has(posix.normalize(Source));
   }
 
-  /** Pods are excluded, because a `hostPath` volume means the node's own file. */
+  /**
+   * Reports whether a task mounts the Docker socket. Returns false for Kubernetes pods, because a
+   * `hostPath` volume must refer to the actual file on the node.
+   */
   #mountsSocket({ spec }: TaskRow): boolean {
     return (
       spec.Instance === undefined &&
@@ -122,7 +132,10 @@ export class TaskSocket {
   }
 }
 
-/** Returns the path of a `unix://` address, or nothing for another kind of address. */
+/**
+ * Returns a list that holds the path of a `unix://` address, or an empty list for any other
+ * address.
+ */
 function getSocketPaths(address: string): readonly string[] {
   return address.startsWith("unix://") ? [resolve(address.slice("unix://".length))] : [];
 }

@@ -60,8 +60,8 @@ export function createAgentApi(
       const leftLan = await awaitForceLeave(
         requirePool(agent, false).forceLeave(toLanName(name, config.datacenter), options),
       );
-      // As in Consul, a name without a datacenter refers to the LAN pool, even if the WAN pool
-      // still lists it.
+      // As in Consul, a name without a datacenter suffix refers to the LAN pool. Report such a name
+      // as not found if only the WAN pool still lists the member.
       if (!leftLan && !(leftWan && name.includes(".")))
         throw new KvorumError("not-found", `No member is named "${name}"`);
     },
@@ -107,7 +107,10 @@ function toLanName(name: string, datacenter: string): string {
   return name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name;
 }
 
-/** Awaits a force-leave. Resolves to false if there is no pool or no such member. */
+/**
+ * Waits for a force-leave operation to finish. Resolves to false if the pool or the member does not
+ * exist.
+ */
 async function awaitForceLeave(leaving: Promise<void> | undefined): Promise<boolean> {
   if (leaving === undefined) return false;
   try {
@@ -180,8 +183,8 @@ function describeSelf(
       Server: config.server,
       Version: consulVersion,
     },
-    // Any client may read this and the raw configuration contains secrets, so expose only safe
-    // settings.
+    // Expose only settings that are safe to publish. Any client can read this response, and the raw
+    // configuration contains secrets.
     DebugConfig: buildDebugConfig(config, { nodeId: agent.id, version: consulVersion }),
     Coord: {
       Vec: [...(coordinate?.vec ?? [0, 0, 0, 0, 0, 0, 0, 0])],
@@ -192,7 +195,8 @@ function describeSelf(
     Member: member === undefined ? null : memberJson(member),
     Stats: {
       ...buildAgentStats(agent, runtime),
-      // The CLI builds images and resolves tags with the same engine.
+      // Report the engine's address so that the CLI can use the same engine to build images and
+      // resolve tags.
       ...(config.engine.host === "" ? {} : { engine: { address: config.engine.host } }),
     },
     Meta: { ...config.nodeMeta, "consul-network-segment": "" },

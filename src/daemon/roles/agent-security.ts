@@ -6,7 +6,10 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { getCertificateGracePeriodMs } from "./certificate-expiry.ts";
 import { loadKeyPair as certificateFilesOf, loadCaCertificates } from "./https.ts";
 
-/** The domain of the names in swarm node certificates, regardless of the DNS `domain` setting. */
+/**
+ * The domain used for the DNS names in swarm node certificates. It does not depend on the `domain`
+ * setting.
+ */
 export const SWARM_DOMAIN = "swarm";
 
 /**
@@ -81,7 +84,10 @@ export class AgentSecurity {
     return this.#config.tls;
   }
 
-  /** The CAs behind `auto_encrypt` certificates, in PEM format. Empty if the feature is off. */
+  /**
+   * The CAs that issue `auto_encrypt` certificates, in PEM format. Empty if `auto_encrypt` is
+   * disabled.
+   */
   get issuingCas(): readonly string[] {
     if (this.#config.tls.autoEncrypt) return this.#identity?.authorities ?? [];
     return this.#current.givesCertificates ? this.#clusterCas : [];
@@ -99,7 +105,7 @@ export class AgentSecurity {
       : this.#resolved.authorities.filter((ca) => !this.#clusterCas.includes(ca));
   }
 
-  /** Applies all future TLS changes to this RPC transport. */
+  /** Registers an RPC transport to receive all future changes to the TLS settings. */
   attach(rpc: Rpc): void {
     this.#rpc = rpc;
   }

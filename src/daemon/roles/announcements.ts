@@ -32,8 +32,8 @@ export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
 }
 
 /**
- * Broadcasts a new-leader event after a snapshot restore, so that agents run a full sync against
- * the older catalog.
+ * Broadcasts a new-leader event after a snapshot restore. The event makes agents run a full sync,
+ * which is needed because the restored catalog is out of date.
  */
 export function announceSnapshotRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
   return hub.onReplaced(() => {

@@ -2,7 +2,10 @@ import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import { type MaybeAsync, observeOutcome } from "../../lib/util/later.ts";
 import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
 
-/** The methods that Consul counts on the receiving agent, with their metric names. */
+/**
+ * Maps RPC methods to metric names, for the methods that Consul counts on the agent that receives
+ * the HTTP request.
+ */
 const COUNTED_METHODS: readonly (readonly [method: MethodName, name: string])[] = [
   ["Catalog.Register", "catalog_register"],
   ["Catalog.Deregister", "catalog_deregister"],

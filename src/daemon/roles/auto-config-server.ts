@@ -84,8 +84,8 @@ export class AutoConfigServer {
       auto_encrypt: { tls: true },
       verify_outgoing: tls.verifyOutgoing,
       verify_server_hostname: tls.verifyServerHostname,
-      // Send the default minimum version rather than the RPC override, because the client also
-      // applies this setting to HTTPS.
+      // Send the default minimum TLS version rather than the RPC-specific one, because the client
+      // also applies this setting to HTTPS.
       tls_min_version: `tls1${tls.defaultMinVersion.split(".")[1] ?? "0"}`,
       acl: this.#buildAclSettings(secretId),
     };

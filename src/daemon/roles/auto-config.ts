@@ -18,7 +18,7 @@ const SERVER_PORT = 8300;
 
 /** The settings and certificate that the servers return to an agent with a valid intro token. */
 export interface AutoConfigResult {
-  /** These take precedence over the agent's configuration files. */
+  /** Settings that take precedence over the agent's configuration files. */
   readonly settings: SettingsTree;
   readonly identity: AgentIdentity;
 }
@@ -28,9 +28,9 @@ export interface AutoConfigOptions extends Pick<NodeOptions, "config" | "platfor
 }
 
 /**
- * Runs `auto_config` on a client. Returns the stored result while its certificate is valid, and
- * otherwise retries the servers until one responds. Rejects with `config` if there is no intro
- * token, and with `StartupAbortedError` on a signal.
+ * Runs `auto_config` on a client. Returns the stored result if its certificate is still valid.
+ * Otherwise, sends requests to the servers until one responds. Rejects with `config` if there is no
+ * intro token, and with `StartupAbortedError` on a signal.
  */
 export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoConfigResult> {
   const { config, platform } = options;
@@ -162,12 +162,13 @@ async function readStoredResult(
     dataDir === "" ? undefined : (await files.read(join(dataDir, FILE)))?.toString("utf8");
   try {
     const stored = text === undefined ? undefined : (JSON.parse(text) as Partial<AutoConfigResult>);
-    // Consul writes a file with the same name but different contents.
+    // Check that the expected fields exist, because Consul writes a file with the same name in a
+    // different format.
     return stored?.settings === undefined || stored.identity === undefined
       ? undefined
       : { settings: stored.settings, identity: stored.identity };
   } catch {
-    return undefined; // request the settings again
+    return undefined; // The file is invalid, so the caller requests the settings again.
   }
 }
 

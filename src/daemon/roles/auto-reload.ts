@@ -13,8 +13,9 @@ export interface AutoReloadOptions {
 }
 
 /**
- * Reloads the configuration whenever it or its TLS files change (`auto_reload_config`). It compares
- * contents, so it also notices files that are replaced by a rename or behind a symbolic link.
+ * Reloads the configuration whenever the configuration files or TLS files change
+ * (`auto_reload_config`). Changes are detected by comparing file contents, which also works if a
+ * file is replaced by a rename or is the target of a symbolic link.
  */
 export async function runAutoReload(
   options: AutoReloadOptions,
@@ -43,7 +44,9 @@ export async function runAutoReload(
   }
 }
 
-/** Returns a hash of the configuration and its TLS files, or the error in reading them. */
+/**
+ * Returns a hash of the configuration and its TLS files. If they cannot be read, returns the error.
+ */
 async function readFingerprint({ readConfig, platform }: AutoReloadOptions): Promise<string> {
   try {
     const { merged, tls } = await readConfig();

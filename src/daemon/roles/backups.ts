@@ -34,9 +34,9 @@ interface BackupFile {
 }
 
 /**
- * Saves verified snapshots to a directory while this server is the leader. The file names are the
- * only record of earlier backups, so the schedule survives restarts, and also changes of leader if
- * the servers share the directory.
+ * Saves verified snapshots to a directory while this server is the leader. The times of earlier
+ * backups are read from the file names, so the schedule survives restarts. It also survives leader
+ * changes if the servers share the directory.
  */
 export class BackupScheduler {
   readonly #options: BackupOptions;
@@ -44,7 +44,10 @@ export class BackupScheduler {
   readonly #age: Gauge;
   readonly #failures: Counter;
   readonly #prefix: string;
-  /** Unix time of the newest backup that was seen, or of the start if there is none. */
+  /**
+   * Unix time of the newest known backup, or the time at which the scheduler started if there is no
+   * backup.
+   */
   #newestAt: number;
   #retryAt = 0;
 
@@ -85,7 +88,8 @@ export class BackupScheduler {
   async #saveIfDue(signal: AbortSignal): Promise<void> {
     const { platform, settings, isLeader } = this.#options;
     const now = platform.clock.wall();
-    // A backup from far in the future, after a clock was wrong, must not suspend the schedule.
+    // Ignore backups dated far in the future, which a wrong clock can produce. They would delay the
+    // next backup until that date.
     const backups = (await this.#list()).filter(
       ({ savedAt }) => savedAt < now + settings.intervalMs,
     );
@@ -94,7 +98,7 @@ export class BackupScheduler {
     if (!isLeader() || (newest !== undefined && now - newest.savedAt < settings.intervalMs)) return;
     await this.#save(now, signal);
     this.#newestAt = now;
-    // Old backups go only after the new one is verified and durable.
+    // Delete old backups only after the new one is verified and durable.
     const excess = settings.retain === 0 ? 0 : Math.max(0, backups.length + 1 - settings.retain);
     for (const { name } of backups.slice(0, excess))
       await platform.files.remove(join(settings.directory, name));

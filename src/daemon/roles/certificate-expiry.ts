@@ -19,10 +19,10 @@ export function certificateLifeMs(expiryNs: unknown): number {
 }
 
 /**
- * Returns how long a node's certificate is still accepted after it expires. For a worker, this
- * equals the certificate's lifetime, up to `CERTIFICATE_GRACE_PERIOD_MS`. A manager always gets
- * that maximum, because it holds the CA key anyway, and managers that rejected each other after an
- * outage could never elect a leader.
+ * Returns how long a node's certificate is still accepted after it expires. For a worker, the grace
+ * period equals the certificate's lifetime, up to `CERTIFICATE_GRACE_PERIOD_MS`. A manager always
+ * gets the maximum, because managers that rejected each other after an outage could never elect a
+ * leader. This adds no risk, because a manager already holds the CA key.
  */
 export function getCertificateGracePeriodMs(certificate: X509Certificate): number {
   return /^OU=swarm-manager$/m.test(certificate.subject)

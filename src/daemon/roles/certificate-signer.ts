@@ -80,8 +80,8 @@ export interface CertificateSignerOptions {
 }
 
 /**
- * Creates the signer that issues certificates to swarm nodes for their desired role, and to clients
- * if that is enabled.
+ * Creates the certificate signer. It issues each swarm node a certificate for the node's desired
+ * role. If enabled, it also issues certificates to client agents.
  */
 export function createCertificateSigner(options: CertificateSignerOptions): CertificateSigner {
   const { view, clock, datacenter, domain, authorities } = options;
@@ -148,9 +148,10 @@ export function toSignedCertificate(
 }
 
 /**
- * Rejects a signing request that claims a server's agent ID without presenting that server's
- * certificate. Otherwise the caller could use the issued certificate to obtain a server
- * certificate. A client that is still being promoted does not count as a server.
+ * Rejects a signing request that claims a server's agent ID, unless the caller presents that
+ * server's certificate. Without this check, an attacker could get a client certificate with that ID
+ * and then use it to obtain a server certificate. A client that is still being promoted does not
+ * count as a server.
  */
 function rejectServerImpersonation(
   nodes: SwarmView["nodes"],

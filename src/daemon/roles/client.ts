@@ -22,8 +22,8 @@ import type { ShutdownController } from "./shutdown.ts";
 
 /**
  * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests
- * to the servers in the pool. Rejects with `config` if gossip is disabled, and otherwise as
- * `startNode` does.
+ * to the servers in the pool. Rejects with `config` if gossip is disabled. Other errors are the
+ * same as for `startNode`.
  */
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;

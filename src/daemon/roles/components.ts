@@ -30,7 +30,7 @@ export interface AgentComponents {
   readonly local: LocalAgent;
   readonly http: HttpServer | undefined;
   readonly access: HostAccess | undefined;
-  /** `undefined` without HTTP, because watches query the HTTP API. */
+  /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
   readonly watches: Watches | undefined;
   readonly dns: DnsServer | undefined;
 }

@@ -3,7 +3,10 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
 import { HOST_METRICS_INTERVAL_MS } from "./limits.ts";
 
-/** Each metric's name, with the section and field of the `agent/host` report that it comes from. */
+/**
+ * Lists each metric's name and the section and field of the `agent/host` report that provides its
+ * value.
+ */
 const HOST_GAUGES = [
   ["host.memory.total", "Memory", "total"],
   ["host.memory.available", "Memory", "available"],

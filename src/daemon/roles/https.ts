@@ -29,9 +29,9 @@ export async function loadHttpsOptions(
 }
 
 /**
- * Reports whether to open an HTTPS listener. A port without a certificate, key or `auto_encrypt`
- * opens none, since no handshake could succeed. It is not an error, because Consul accepts it and its client tests
- * rely on that.
+ * Reports whether to open an HTTPS listener. Returns false if a port is configured without a
+ * certificate, a key or `auto_encrypt`, because no handshake could succeed. That configuration is
+ * not an error, because Consul accepts it and Consul's client tests rely on it.
  */
 export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls">): boolean {
   return http.secureListen.length > 0 && (hasCertificateFiles(tls.https) || tls.autoEncrypt);
@@ -42,10 +42,9 @@ function hasCertificateFiles({ certFile, keyFile }: InterfaceTls): boolean {
 }
 
 /**
- * Loads the HTTPS certificate, key and CAs. Rejects with `config`, naming the setting and using
- * Consul's message where there is one.
- * Without certificate files, an `auto_encrypt` client uses `identity`, and fails handshakes until
- * it has one.
+ * Loads the HTTPS certificate, key and CAs. Rejects with a `config` error that names the setting
+ * and uses Consul's message where there is one. An `auto_encrypt` client without certificate files
+ * uses `identity`, and its handshakes fail until that certificate has been issued.
  */
 export async function loadHttpsCredentials(
   { tls: { https: tls, preferOurCiphers, autoEncrypt } }: RuntimeConfig,

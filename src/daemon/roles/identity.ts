@@ -43,7 +43,8 @@ export async function runCertificateRenewal(
   },
   signal: AbortSignal,
 ): Promise<void> {
-  // Re-read each time, because a CA rotation may replace the certificate with a shorter-lived one.
+  // Read the certificate again each time, because a CA rotation may replace it with one that
+  // expires sooner.
   const isNeeded = (): boolean =>
     client.identity === undefined || isRenewalDue(client.identity.certificate, clock.wall());
   const renew = async (): Promise<void> => {

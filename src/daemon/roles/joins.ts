@@ -95,7 +95,7 @@ function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Disposabl
       .finally(() => {
         busy = false;
       })
-      .catch(() => undefined); // join never rejects
+      .catch(() => undefined); // This handler never runs, because `join` never rejects.
   };
   const watch = lan.onMember(({ change, member }) => {
     if ((change === "join" || change === "update") && parseServerTags(member) !== undefined)

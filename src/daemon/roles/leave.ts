@@ -55,8 +55,8 @@ export async function leavePools(pools: GossipPools | undefined): Promise<void> 
 }
 
 /**
- * Removes this server from the Raft configuration. The leader may already have done so after seeing
- * it leave the pool.
+ * Removes this server from the Raft configuration. The leader may already have removed the server
+ * after seeing it leave the gossip pool.
  */
 async function leaveRaft(raft: LeaveServerOptions["raft"], backend: Backend): Promise<void> {
   const { id, configuration } = raft.status();

@@ -21,8 +21,8 @@ export const FLOOD_JOIN_INTERVAL_MS = 60_000;
 /** Timeout for each step of a graceful leave: the leadership transfer and the removal from Raft. */
 export const LEAVE_STEP_TIMEOUT_MS = 5_000;
 /**
- * Interval at which an agent retries its join addresses if it is alone in the pool after having
- * joined before.
+ * Interval at which an agent that has joined before retries its join addresses while it is the only
+ * member of the pool.
  */
 export const REJOIN_INTERVAL_MS = 30_000;
 /**
@@ -31,8 +31,8 @@ export const REJOIN_INTERVAL_MS = 30_000;
  */
 export const SERVER_RECONNECT_INTERVAL_MS = 2_000;
 /**
- * Initial delay after a failed first join. It doubles on each retry within the first
- * `retry_interval`.
+ * Delay before the first retry of a failed join at startup. The delay doubles after each retry
+ * until one `retry_interval` has elapsed.
  */
 export const INITIAL_JOIN_BACKOFF_MS = 500;
 /** Default lifetime of an agent certificate issued by the cluster. Matches Swarm's 90 days. */
@@ -51,8 +51,8 @@ export const CERTIFICATE_GRACE_PERIOD_MS = AGENT_CERTIFICATE_LIFETIME_MS;
 export const RENEWAL_CHECK_INTERVAL_MS = 60_000;
 export const RENEWAL_RETRY_MS = 1_000;
 /**
- * How long the member list is cached. Membership events invalidate it immediately, but the leaving
- * status and failure durations may be this stale.
+ * How long the member list is cached. Membership events invalidate the cache immediately, but a
+ * member's leaving status and failure duration can be out of date by up to this long.
  */
 export const MEMBERS_CACHE_TTL_MS = 50;
 /** Initial and maximum backoff between rounds of failed `auto_config` requests. */
@@ -68,7 +68,10 @@ export const BACKUP_RETRY_MS = 60_000;
 export const AUTO_RELOAD_INTERVAL_MS = 1_000;
 /** How often a server records that it is running. Small relative to `server_rejoin_age_max`. */
 export const LAST_SEEN_INTERVAL_MS = 10 * 60_000;
-/** Matches the interval of `agent/metrics`. */
+/**
+ * Interval at which host metrics are collected. It matches the aggregation interval of
+ * `agent/metrics`.
+ */
 export const HOST_METRICS_INTERVAL_MS = 10_000;
 /** `limits.request_limits` allows a burst of this many seconds' worth of requests, as Consul does. */
 export const REQUEST_LIMIT_BURST_SECONDS = 10;

@@ -81,8 +81,8 @@ export interface NodeOptions {
    */
   readonly encryption?: DataEncryption | undefined;
   /**
-   * Re-reads the configuration for `agent/reload` and SIGHUP. Throws `config` if it is invalid, and
-   * the old one stays in effect.
+   * Re-reads the configuration for `agent/reload` and SIGHUP. Throws a `config` error if the new
+   * configuration is invalid, in which case the old configuration stays in effect.
    */
   readonly readConfig?: () => Promise<RuntimeConfig>;
   /** Called when a reload starts. The result is disposed when it ends. */
@@ -109,12 +109,16 @@ export interface NodeOptions {
    * up its own TLS between agents.
    */
   readonly identity?: AgentIdentity | undefined;
-  /** Set if `swarm init` or `swarm join` made this agent a node, or if it awaits the unlock key. */
+  /**
+   * `member` if the agent became a swarm node through `swarm init` or `swarm join`, or `locked` if
+   * the agent is waiting for the unlock key.
+   */
   readonly swarmState?: "member" | "locked" | undefined;
   /** Gives the HTTP API access to this agent's swarm membership. */
   readonly swarm?: SwarmMember | undefined;
   /**
-   * Called on SIGINT, SIGTERM or a request to leave, while servers are reachable. Must not reject.
+   * Called when the agent receives SIGINT, SIGTERM or a request to leave, before it disconnects
+   * from the servers. Must not reject.
    */
   readonly beforeStop?: ((cause: "signal" | "leave") => Promise<void>) | undefined;
 }
@@ -132,8 +136,8 @@ export type StopReason =
 /** Authorizes access to containers on this host. */
 export interface HostAccess {
   /**
-   * Rejects with `permission-denied`, with the missing permission as its detail. An empty token
-   * means the agent's own.
+   * Checks a token's access to the host. Rejects with a `permission-denied` error whose detail
+   * names the missing permission. If the token is empty, the agent's own token is checked.
    */
   checkHost(token: string, access: "read" | "write"): Promise<void>;
   /**
@@ -182,7 +186,10 @@ export interface RunningAgent extends AsyncDisposable {
   reload(): Promise<void>;
   /** The certificate that the cluster issued to this agent, if any. */
   readonly identity: AgentIdentity | undefined;
-  /** The CAs behind `auto_encrypt` certificates, in PEM format. Empty if the feature is off. */
+  /**
+   * The CAs that issue `auto_encrypt` certificates, in PEM format. Empty if `auto_encrypt` is
+   * disabled.
+   */
   readonly issuingCas: readonly string[];
   /**
    * Switches to a new certificate for connections with other agents. Rejects with `config` if it is

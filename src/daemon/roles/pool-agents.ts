@@ -16,7 +16,10 @@ export class GossipMemberSource implements MemberSource {
   readonly #pools: GossipPools;
   readonly #datacenter: string;
   readonly #clock: Pick<Clock, "now">;
-  /** Memoizes the conversion of members that have not failed, which does not depend on time. */
+  /**
+   * Converts a pool member to an agent and caches the result. It is used only for members that have
+   * not failed, because a failed member's result changes over time.
+   */
   readonly #convertCached: (member: PoolMember) => { readonly agent: LanPoolMember | undefined };
   /**
    * The cached list. Several server components read it on every change, and a pool can have

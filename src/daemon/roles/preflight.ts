@@ -18,9 +18,10 @@ const IGNORE_DATAGRAMS: DatagramHandlers = {
 };
 
 /**
- * Checks TLS files, keyrings, `peers.json` and listen addresses before the Raft log is opened.
- * A server that failed on them later would already have bootstrapped, voted or recovered. Rejects
- * with `config` or `unavailable`, or with `disk` if another agent is using the directory.
+ * Checks TLS files, keyrings, `peers.json` and listen addresses before the Raft log is opened. If
+ * these errors were found later, the server might already have bootstrapped, voted or run a
+ * recovery. Rejects with `config` or `unavailable`, or with `disk` if another agent is using the
+ * directory.
  */
 export async function runPreflightChecks({
   config,
@@ -50,8 +51,8 @@ export async function runPreflightChecks({
         Symbol.asyncDispose
       ]();
   } catch (error) {
-    // If another agent is using this data directory, report the lock error instead, because it
-    // names that process.
+    // If another agent is using this data directory, report the directory lock error rather than
+    // the original error, because the lock error identifies the other process.
     if ((await platform.files.list(config.dataDir)).includes("lock"))
       await (await platform.files.lock(config.dataDir))[Symbol.asyncDispose]();
     throw error;

@@ -61,7 +61,7 @@ export function rejoinConnectedServers({
         if (!stopped)
           timer = clock.after(msUntilNextPeriod(clock.now(), SERVER_RECONNECT_INTERVAL_MS), rejoin);
       })
-      .catch(() => undefined); // join never rejects
+      .catch(() => undefined); // This handler never runs, because `join` never rejects.
   };
   timer = clock.after(SERVER_RECONNECT_INTERVAL_MS, rejoin);
   return {

@@ -46,7 +46,7 @@ export interface RecoveryPlan {
    */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Descriptions of what is lost, for the operator. */
+  /** Messages that tell the operator what the recovery will discard. */
   readonly losses: readonly string[];
 }
 

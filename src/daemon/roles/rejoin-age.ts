@@ -32,7 +32,8 @@ export async function enforceRejoinAge(
         error: getErrorMessage(error),
       }),
   });
-  // Without the setting the time goes stale, and would stop the server once it is set again.
+  // If the setting is disabled, delete the recorded timestamp. It would become stale and prevent
+  // the server from starting when the setting is enabled again.
   await (isEnabled ? record() : files.remove(path));
   if (isEnabled) task.next(LAST_SEEN_INTERVAL_MS);
   return task;

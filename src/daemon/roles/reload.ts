@@ -15,16 +15,16 @@ import { parseConfiguredWatches } from "./watches.ts";
 export interface ReloadTargets {
   readonly live: ReloadableSettings;
   readonly security: AgentSecurity;
-  /** Only servers have one. */
+  /** The request rate limiter, which exists only on servers. */
   readonly requestLimiter?: RequestLimiter | undefined;
   readonly interfaces: AgentComponents | undefined;
 }
 
 /**
- * Re-reads the configuration and applies the reloadable settings. As in Consul, other changes are
- * logged as a warning and take effect at the next start. Rejects with `config` if the configuration
- * is invalid. Nothing changes in that case, except that invalid service and check definitions are
- * only skipped.
+ * Re-reads the configuration and applies the reloadable settings. As in Consul, changes to other
+ * settings are logged as a warning and take effect at the next start. If the configuration is
+ * invalid, rejects with `config` and changes nothing. Invalid service and check definitions are an
+ * exception: they are skipped, and the remaining changes are applied.
  */
 export async function reloadAgentConfig(
   options: NodeOptions,

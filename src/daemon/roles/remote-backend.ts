@@ -186,7 +186,8 @@ export class RemoteBackend implements Backend {
       options.maxWaitMs === 0
         ? this.#options.defaultWaitMs
         : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
-    const left = Math.max(1, Math.ceil(wanted - elapsedMs)); // 0 would select the default
+    // Wait at least 1 ms, because 0 selects the default wait time.
+    const left = Math.max(1, Math.ceil(wanted - elapsedMs));
     return { request: { ...request, options: { ...options, maxWaitMs: left } }, waitMs: left };
   }
 }

@@ -47,7 +47,8 @@ export class CatalogRemovalNotifier implements Backend {
 
   call: Backend["call"] = (method, request, onCancel) => {
     const response = this.#inner.call(method, request, onCancel);
-    // TypeScript does not narrow the request along with the method.
+    // The casts are needed because TypeScript does not narrow the type of `request` when `method`
+    // is checked.
     if (method === "Catalog.Deregister")
       return this.#notifyAfter(response, [request as MethodRequest<"Catalog.Deregister">]);
     return method === "Txn.Apply"
@@ -85,7 +86,8 @@ export class CatalogRemovalNotifier implements Backend {
       );
       await this.#inner.call("Event.Fire", { name: REMOVED_EVENT, payload, options });
     } catch (error) {
-      // The removal still holds, and the owner learns of it at its next full sync.
+      // The removal itself succeeded, and the affected agent will detect it during its next full
+      // sync.
       this.#logger.warn("Failed to announce a catalog removal", {
         node,
         service: serviceId,
@@ -128,6 +130,6 @@ function decode(
       ? { node, serviceId, checkId }
       : undefined;
   } catch {
-    return undefined; // not a valid removal event
+    return undefined; // The payload is not a valid removal event.
   }
 }

@@ -8,8 +8,8 @@ import { REQUEST_LIMIT_BURST_SECONDS, REQUEST_LIMIT_LOG_INTERVAL_MS } from "./li
 type RequestLimits = RuntimeConfig["requestLimits"];
 
 /**
- * The methods behind Consul's API that the limits apply to. The others keep the cluster running or
- * let an operator repair it.
+ * Matches the rate-limited RPC methods, which are those that implement Consul's API. All other
+ * methods are exempt, because they keep the cluster running or let an operator repair it.
  */
 const LIMITED_METHOD =
   /^(?!Acl\.Resolve$)(Acl|Catalog|ConfigEntry|Coordinate|Health|Internal|KV|Query|Session|Txn)\./;

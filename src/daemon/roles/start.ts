@@ -340,8 +340,8 @@ async function startRaftNode(
 }
 
 /**
- * Reports whether a dev agent with join addresses found existing servers. If so, it joins them
- * instead of bootstrapping.
+ * Reports whether a dev agent found existing servers at its join addresses. In that case, the agent
+ * joins those servers instead of bootstrapping a new cluster.
  */
 async function foundExistingServers(
   { lan }: GossipPools,

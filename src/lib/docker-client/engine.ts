@@ -56,7 +56,10 @@ export class Engine implements Disposable {
   readonly #clock: Clock;
   readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   #version: Promise<string> | undefined;
-  /** The engine's minimum API version. It is needed only if the engine is newer than this client. */
+  /**
+   * The oldest API version that the engine supports. It matters only if the engine is newer than
+   * this client.
+   */
   #minimumVersion: string | undefined;
   #isPodman = false;
   #suspension: KvorumError | undefined;

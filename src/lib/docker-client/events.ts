@@ -28,8 +28,8 @@ export interface EventsOptions {
   readonly signal: AbortSignal;
   onEvent(event: EngineEvent): void;
   /**
-   * Called on every connect and reconnect. The engine buffers only 256 events, so some may have
-   * been lost and the caller must resynchronize.
+   * Called on every connect and reconnect. The engine buffers only 256 events, so events may have
+   * been lost while disconnected and the caller must resynchronize.
    */
   onConnected(): void;
   /** Called when the connection is lost. Reconnection is retried until the signal aborts. */
@@ -108,8 +108,9 @@ async function readEventStream(
 }
 
 /**
- * The resume position in the event stream. `since` is inclusive, so events with the last timestamp
- * are sent again and must be deduplicated.
+ * Tracks the position at which to resume the event stream. Docker's `since` parameter is inclusive,
+ * so the engine resends the events with the last timestamp and this class filters out the
+ * duplicates.
  */
 class EventPosition {
   #at = 0n;

@@ -148,7 +148,10 @@ class Parser {
   }
 }
 
-/** Unwraps an object inside a list from its single-element list. */
+/**
+ * Returns the items that a parsed value contributes to an enclosing list. The parser wraps each
+ * object in a single-element list, and this function avoids nesting that wrapper.
+ */
 function asItems(value: JsonValue): readonly JsonValue[] {
   return Array.isArray(value) &&
     value.length === 1 &&

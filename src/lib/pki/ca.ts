@@ -13,8 +13,8 @@ export async function createCa(name: string, now: number): Promise<CertificateAu
 }
 
 /**
- * Cross-signs another CA. A peer that trusts only the first CA then accepts certificates from the
- * other, if the returned certificate is in the chain.
+ * Signs the certificate of `other` with `ca`. A peer that trusts only `ca` then accepts
+ * certificates issued by `other`, provided that their chain includes the returned certificate.
  */
 export async function crossSign(
   ca: CertificateAuthority,
@@ -66,7 +66,7 @@ let cachedInfo: CaInfo | undefined;
 
 /** Parses a PEM-encoded CA certificate. */
 export async function parseCaInfo(certificate: string): Promise<CaInfo> {
-  // Cached because a cluster has one CA, which is requested often.
+  // Cache the last result, because the same cluster CA certificate is parsed repeatedly.
   if (cachedInfo?.certificate !== certificate)
     cachedInfo = (await loadX509()).parseCaInfo(certificate);
   return cachedInfo;

@@ -1,5 +1,6 @@
-// The only lazily loaded entry point for code that uses the X.509 library. The polyfill must run
-// before the library, and the bundler keeps that order only if the entry point imports it.
+// All code that uses the X.509 library is loaded lazily through this module. The polyfill must run
+// before the library, and the bundler preserves that order only if this module imports the
+// polyfill.
 import "./reflection.ts";
 
 export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";

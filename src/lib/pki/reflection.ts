@@ -1,5 +1,5 @@
 /**
- * Loads the polyfill that @peculiar/x509 needs at load time. The import has its own module to
- * guarantee the load order, because the bundler emits local modules before packages.
+ * Loads the polyfill that @peculiar/x509 needs at load time. The bundler emits local modules before
+ * packages, so importing the polyfill from this separate module guarantees that it loads first.
  */
 import "reflect-metadata";

@@ -45,8 +45,9 @@ export class RealAccounts implements Accounts {
 }
 
 /**
- * Returns the GID for a user without a passwd entry. Docker defaults to 0, but that group is
- * privileged on the host.
+ * Returns the GID for a user without a passwd entry: the agent's group for the agent's own user,
+ * and `nogroup` otherwise. Docker's default of 0 is avoided because group 0 is privileged on the
+ * host.
  */
 function defaultGroup(uid: number): number {
   const nogroup = 65_534;

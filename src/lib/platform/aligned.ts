@@ -1,4 +1,4 @@
-/** How early a timer can fire. */
+/** Maximum time by which a timer may fire ahead of its deadline. */
 const EARLY_MS = 2;
 
 /**

@@ -13,7 +13,10 @@ import {
 import { dirname, join } from "node:path";
 import type { DirectoryContent } from "./host-interfaces.ts";
 
-/** The link to the current version. Programs that watch such directories know it by this name. */
+/**
+ * Name of the symlink to the current version of the files. Programs that watch Kubernetes-style
+ * volumes expect this name.
+ */
 export const CURRENT_VERSION_LINK = "..data";
 const DIRECTORY_MODE = 0o755;
 

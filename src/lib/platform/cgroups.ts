@@ -8,9 +8,15 @@ import { CGROUP_EMPTY_TIMEOUT_MS, CGROUP_POLL_INTERVAL_MS } from "./limits.ts";
 import { sendSignal } from "./process-table.ts";
 
 const ROOT = "/sys/fs/cgroup";
-/** The parent of the tasks' cgroups when none is delegated. Only root can create it. */
+/**
+ * The parent cgroup for tasks if no cgroup is delegated to the agent. Only root can create this
+ * cgroup.
+ */
 const DEFAULT_PARENT = "kvorum";
-/** Names a cgroup v2 directory, relative to the mount point, that is delegated to the agent. */
+/**
+ * The environment variable that specifies the cgroup v2 directory delegated to the agent. The path
+ * is relative to the cgroup mount point.
+ */
 const DELEGATED_VARIABLE = "KVORUM_TASK_CGROUP";
 /** The kernel's default CPU accounting period. */
 const PERIOD_US = 100_000;
@@ -95,7 +101,10 @@ export class RealCgroups implements Cgroups {
     return { isV2, parent: (isV2 ? this.#delegated : undefined) ?? DEFAULT_PARENT };
   }
 
-  /** Moving a process needs write access to the common ancestor of its old and new cgroups. */
+  /**
+   * Checks that the agent may move a process into `target`. The kernel requires write access to the
+   * common ancestor of the old and new cgroups.
+   */
   async #checkMigration(target: string): Promise<void> {
     const [, own = "/"] = /^0::(.*)$/m.exec(await readIfPresent("/proc/self/cgroup")) ?? [];
     let ancestor = join("/", target);
@@ -140,11 +149,15 @@ export async function moveToHelperCgroup(pid: number): Promise<void> {
     await createDirectory(directory);
     await writeFile(join(directory, "cgroup.procs"), String(pid));
   } catch {
-    // The helper also works in the agent's cgroup. `checkLimits` reports a broken delegation.
+    // Ignore the error, because the helper can keep running in the agent's cgroup. `checkLimits`
+    // reports problems with the delegated cgroup.
   }
 }
 
-/** Like Docker, allows as much swap as memory. */
+/**
+ * Returns the cgroup v1 settings for the limits. As in Docker, the swap limit equals the memory
+ * limit.
+ */
 function settingsV1({
   memoryBytes,
   processors,
@@ -169,7 +182,10 @@ function settingsV1({
   return settings;
 }
 
-/** Like Docker, allows as much swap as memory. */
+/**
+ * Returns the cgroup v2 settings for the limits. As in Docker, the swap limit equals the memory
+ * limit.
+ */
 function settingsV2({
   memoryBytes,
   processors,

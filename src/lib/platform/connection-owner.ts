@@ -12,19 +12,25 @@ export type ConnectionOwner =
    */
   | { readonly kind: "privileged" }
   | { readonly kind: "user"; readonly uid: number }
-  /** Another host or network namespace. */
+  /** The client is on another host or in another network namespace. */
   | { readonly kind: "remote" }
   /**
-   * A health check run by this process. It is untrusted, because any client may have registered its
-   * URL.
+   * The client is a health check run by this process. The connection is untrusted, because any API
+   * client could have registered a check with this URL.
    */
   | { readonly kind: "health-check" }
-  /** A local process on a system that does not report the owners of sockets. */
+  /** The client is a local process, but the operating system does not report socket owners. */
   | { readonly kind: "unsupported" }
-  /** A local process that has closed its socket, or `/proc/net` is not readable. */
+  /**
+   * The client could not be identified, because it has closed its socket or `/proc/net` is not
+   * readable.
+   */
   | { readonly kind: "unknown" };
 
-/** The kernel lists sockets page by page, and can skip one while others open and close. */
+/**
+ * Number of attempts to find a socket in `/proc/net`. The kernel lists sockets page by page and can
+ * skip an entry if sockets open or close during the read.
+ */
 const LOOKUP_ATTEMPTS = 3;
 const OTHERS_MAY_WRITE = 0o002;
 
@@ -66,7 +72,8 @@ async function identify(socket: Socket): Promise<ConnectionOwner> {
   if (!REPORTS_CONNECTION_OWNERS) return { kind: "unsupported" };
   for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
     const uid = findSocketOwner(await readSocketTables(), client, server);
-    // Once our end is closed, another process can reuse the same pair of endpoints.
+    // Discard the result if this socket has closed, because another process may have reused the
+    // same pair of endpoints.
     if (socket.destroyed) break;
     if (uid !== undefined) return ownerWithUid(uid);
   }

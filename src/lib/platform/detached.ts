@@ -35,9 +35,9 @@ export class RealDetachedProcesses implements DetachedProcesses {
   /** Supervisors that this process started, by identity. */
   readonly #children = new Map<string, ChildProcess>();
   /**
-   * Supervisors that this process has seen running. Only their session IDs can be trusted, because
-   * a session that ended while the agent was down may have had its ID reused by an unrelated
-   * daemon.
+   * The supervisors that this process has seen running. Session IDs are trusted only for these
+   * supervisors. Any other session may have ended while the agent was down, and an unrelated daemon
+   * may have reused its ID.
    */
   readonly #observed = new Set<string>();
   /**
@@ -124,7 +124,8 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async outcome(
     directory: string,
   ): Promise<{ readonly pid: number; readonly exitCode: number | undefined }> {
-    // Supervisors of earlier versions leave the code in exit.new if the task's PATH has no `mv`.
+    // Also read exit.new. Supervisors from earlier versions leave the exit code in that file if
+    // `mv` is not in the task's PATH.
     const [pid, exit, unrenamed] = await Promise.all(
       ["pid", "exit", "exit.new"].map((name) => readNumber(join(directory, name))),
     );
@@ -244,10 +245,10 @@ export class RealDetachedProcesses implements DetachedProcesses {
 }
 
 /**
- * Returns a marker that identifies the processes of a task. The marker is stored as the soft
- * RLIMIT_LOCKS, which Linux has not enforced since 2.4.25. Every descendant inherits the limit,
- * even if it changes its title, environment or session. Any user can read the limit, so neither
- * root nor a cgroup is required.
+ * Returns a marker that identifies the processes of a task. The marker is stored in the soft
+ * RLIMIT_LOCKS limit, which Linux has not enforced since 2.4.25. Every descendant process inherits
+ * the limit, even after changing its title, environment or session. Any user can read the limit, so
+ * neither root nor a cgroup is required.
  */
 function computeTaskMark(directory: string): string {
   if (process.platform !== "linux") return "";

@@ -15,7 +15,8 @@ const LOCK_NAME = "lock";
 /** Identifies the locked directory, so that a lock file in a copy of the directory is ignored. */
 const DIRECTORY_ID_NAME = "lock.folder";
 /**
- * The lock holder listens on this socket, so that it can be detected even from another container.
+ * The lock holder listens on this socket, so that a process in another container can detect that
+ * the holder is alive.
  */
 const SOCKET_NAME = "lock.socket";
 /** Two starting processes can race for the same stale lock. A few retries resolve that. */
@@ -35,7 +36,8 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     let held = await readText(path);
     if (held === "") {
-      await sleep(LOCK_HOLDER_POLL_INTERVAL_MS); // The creator may not have written the content yet.
+      // The process that created the lock file may not have written its content yet.
+      await sleep(LOCK_HOLDER_POLL_INTERVAL_MS);
       held = await readText(path);
     }
     if (held === undefined) {
@@ -116,23 +118,27 @@ async function createInPlace(path: string, own: string): Promise<boolean> {
   }
 }
 
-/** Removes a stale lock. If another process replaced it first, restores that process's lock. */
+/**
+ * Removes a stale lock file. If another process has just replaced the file with a valid lock, that
+ * lock is put back.
+ */
 async function removeStaleLock(path: string, stale: string): Promise<void> {
   const moved = `${path}.stale.${process.pid}`;
   try {
     await rename(path, moved);
   } catch {
-    return; // Another process moved it. The next attempt reads the new state.
+    return; // Another process moved the lock file first, so let the caller retry.
   }
   const found = await readText(moved);
-  // A third process has created a lock in the meantime.
+  // If the moved file was another process's valid lock, put it back. This fails if a third process
+  // has created a lock in the meantime.
   if (found !== undefined && found !== stale) await tryCreate(path, found).catch(() => false);
   await rm(moved, { force: true });
 }
 
 /**
- * Reports whether the holder is still alive after a grace period, which lets a process that was
- * just killed exit.
+ * Reports whether the lock holder is still alive after a grace period. The grace period gives a
+ * recently killed process time to exit.
  */
 async function staysAlive(held: string): Promise<boolean> {
   for (let waitedMs = 0; await isAlive(held); waitedMs += LOCK_HOLDER_POLL_INTERVAL_MS) {

@@ -81,7 +81,8 @@ function exchange(
           hasSettings ? "transport is closing" : "connection closed",
         ),
       );
-    // Must run before the HTTP/2 session reports the stream as canceled.
+    // Register this listener first, so that it runs before the HTTP/2 session reports the stream as
+    // canceled.
     socket.once("close", lost);
     const session = connect(`${request.tls ? "https" : "http"}://host`, {
       createConnection: () => socket,
@@ -139,10 +140,10 @@ function collectResponse(
   });
   stream.on("data", (chunk: Buffer) => {
     body.add(chunk);
-    // The message already exceeds the limit.
+    // Stop reading as soon as the response exceeds the size limit.
     if (body.size > GRPC_REPLY_MAX_BYTES + 5) finish(buildResponse());
   });
-  stream.on("error", () => undefined); // Handled by the `close` event that follows.
+  stream.on("error", () => undefined); // The `close` handler below reports the error.
   stream.on("close", () => {
     if (stream.rstCode !== constants.NGHTTP2_NO_ERROR) reset(stream.rstCode);
     else if (headers === undefined) lost();

@@ -57,8 +57,8 @@ export interface ProcessRequest {
   /** The program and its arguments. */
   readonly command: readonly string[];
   /**
-   * Variables added to the agent's environment. If the `place` option is set, they replace that
-   * environment instead.
+   * Environment variables to add to the agent's environment. If the `place` option is set, the
+   * process receives only these variables.
    */
   readonly env?: Readonly<Record<string, string>>;
   /** The user and working directory to run with. Defaults to the agent's own. */
@@ -134,8 +134,8 @@ export interface DetachedRequest extends ProcessContext {
 }
 
 /**
- * A process that waits for `release`. If it is never released, it exits without running the
- * program.
+ * A started process that does not run its program until `release` is called. If `release` is never
+ * called, the process exits without running the program.
  */
 export interface HeldProcess extends DetachedProcess {
   /** PID of the process that will exec the program. */
@@ -154,8 +154,9 @@ export interface DetachedProcesses {
    */
   start(request: DetachedRequest): Promise<HeldProcess>;
   /**
-   * Returns the PID of the program that uses this directory, and its exit code once it has exited
-   * (128 plus the signal number if it was killed).
+   * Returns the PID of the program that was started with this directory, and the exit code if the
+   * program has exited. If a signal killed the program, the exit code is 128 plus the signal
+   * number.
    */
   outcome(
     directory: string,
@@ -189,9 +190,9 @@ export interface GrowingFiles {
   append(path: string, text: string): Promise<void>;
   replace(path: string, text: string): Promise<void>;
   /**
-   * Moves the start of a file to `older`, which then holds at most `maxBytes` and starts at a line
-   * boundary. Writers can keep appending. Returns the byte range that was moved; `to` is the former
-   * offset of the file's new start.
+   * Rotates a file by moving its beginning to the file `older`, while writers keep appending.
+   * Afterward, `older` holds at most `maxBytes` and starts at a line boundary. Returns the moved
+   * byte range as offsets into the original file, whose remaining content starts at `to`.
    */
   moveBeginning(
     path: string,
@@ -225,7 +226,10 @@ export interface UnavailableLimits {
 
 /** Applies resource limits to groups of processes. */
 export interface Cgroups {
-  /** Returns `undefined` if memory, CPU and PID limits can all be applied. */
+  /**
+   * Checks whether memory, CPU and PID limits can be applied. Returns `undefined` if all are
+   * available, and a description of the problem otherwise.
+   */
   checkLimits(): Promise<UnavailableLimits | undefined>;
   /**
    * Adds a process and its future children to the named group. Rejects with `unavailable` if this
@@ -239,7 +243,9 @@ export interface Cgroups {
 }
 
 export interface DirectoryContent {
-  /** Paths are relative, normalized, and do not start with two dots. */
+  /**
+   * The files to write. Each path must be relative and normalized, and must not start with `..`.
+   */
   readonly files: readonly {
     readonly path: string;
     readonly base64: string;
@@ -252,7 +258,10 @@ export interface DirectoryContent {
 
 /** Writes files with restricted access. A uid or gid of -1 leaves that value unchanged. */
 export interface PrivateFiles {
-  /** The user that owns all files if this process cannot change owners; otherwise `undefined`. */
+  /**
+   * The owner of every written file if this process lacks permission to change file ownership. It
+   * is `undefined` if the process has that permission.
+   */
   readonly fixedOwner: { readonly uid: number; readonly gid: number } | undefined;
   /**
    * Returns the path for a directory on an in-memory file system, or `undefined` if none is usable.
@@ -270,7 +279,10 @@ export interface PrivateFiles {
     content: Uint8Array,
     to: { readonly mode: number; readonly uid: number; readonly gid: number },
   ): Promise<void>;
-  /** Replaces the files of a directory so that readers see all old or all new ones. */
+  /**
+   * Atomically replaces the files in a directory, so that readers never see a mix of old and new
+   * files.
+   */
   replaceDirectory(path: string, content: DirectoryContent): Promise<void>;
   /** Removes a file or directory tree. A missing path is not an error. */
   remove(path: string): Promise<void>;
@@ -287,7 +299,10 @@ export interface WebRequest {
   readonly identity?: TlsIdentity | undefined;
   /** If false, a redirect is returned as the response. Defaults to true. */
   readonly followRedirects?: boolean;
-  /** Bypasses the proxy that the environment configures, and connects from this namespace. */
+  /**
+   * If set, the request bypasses any proxy configured in the environment and connects from the
+   * specified network namespace.
+   */
   readonly direct?: { readonly namespace: string | undefined };
   /** A Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
@@ -319,7 +334,7 @@ export interface WebClient {
 }
 
 export interface GrpcRequest {
-  /** The file of the network namespace to connect from. */
+  /** Path of the network namespace from which to connect. */
   readonly namespace?: string | undefined;
   /** The server address, as `host:port`. */
   readonly target: string;

@@ -77,8 +77,8 @@ export interface ConnectionHandlers {
   onData(bytes: Buffer): void;
   onDrain?(): void;
   /**
-   * Called when the peer has finished writing but may still be reading. Without this handler, the
-   * connection is ended.
+   * Called when the peer has finished writing but may still be reading. If this handler is not
+   * defined, the connection is closed at that point.
    */
   onEnd?(): void;
   /** Called once, as the last event. `error` is set unless the connection closed cleanly. */
@@ -141,8 +141,8 @@ export interface Network {
     handlers: (connection: Connection) => ConnectionHandlers,
     timeoutMs: number,
     /**
-     * Receives a function that cancels the pending attempt, which then rejects. An implementation
-     * that connects immediately need not call it.
+     * Called with a function that cancels the connection attempt and makes `connect` reject. An
+     * implementation that connects immediately may skip this callback.
      */
     onCancel?: (cancel: () => void) => void,
   ): Promise<Connection>;
@@ -269,7 +269,7 @@ export interface Metrics {
 export interface MetricsSeries {
   readonly Name: string;
   readonly Count: number;
-  /** Sum per second of the interval. */
+  /** The sum divided by the length of the interval in seconds. */
   readonly Rate: number;
   readonly Sum: number;
   readonly Min: number;

@@ -19,9 +19,10 @@ let calls: SystemCalls | undefined;
 let isLoadStarted = false;
 
 /**
- * Enables TCP keepalive and drops the connection after five minutes without a response, so that
- * connections survive a switch restart, as with Go's servers. Node's own setting gives up 10
- * seconds after the first probe, so the fallback without system calls delays that probe instead.
+ * Enables TCP keepalive with a five-minute timeout, so that connections survive the restart of a
+ * network switch, as they do in Go servers. If native system calls are unavailable, falls back to
+ * Node's keepalive. Node gives up 10 seconds after the first probe, so the fallback waits longer
+ * before probing.
  */
 export function enableTcpKeepAlive(socket: Socket): void {
   if (!isLoadStarted) {

@@ -32,15 +32,15 @@ export const SEND_HIGH_WATER_BYTES = 256 * 1024;
 /** The interval of the JSON metrics, as in Consul. */
 export const METRICS_INTERVAL_MS = 10_000;
 
-/** How long an observation counts for the quantiles of the Prometheus output. */
+/** Length of the time window over which Prometheus quantiles are computed. */
 export const QUANTILE_WINDOW_S = 60;
 
 /** Maximum observations stored per series for quantiles. Beyond this, a random sample is stored. */
 export const QUANTILE_SAMPLES = 512;
 
 /**
- * Event-loop stalls longer than this are reported. It is one tenth of the shortest election
- * timeout.
+ * Event-loop stalls longer than this threshold are reported. The threshold is one tenth of the
+ * shortest election timeout.
  */
 export const EVENT_LOOP_STALL_THRESHOLD_MS = 50;
 
@@ -61,7 +61,7 @@ export const PROCESS_PAUSE_PROBE_INTERVAL_MS = 500;
  * kernel may cap it.
  */
 export const DATAGRAM_RECEIVE_BYTES = 2 * 1024 * 1024;
-/** How long output from a program's children is still read after the program exits. */
+/** How long to keep reading output from a program's child processes after the program exits. */
 export const PROCESS_LINGER_MS = 100;
 /** Grace period between SIGTERM and SIGKILL. */
 export const PROCESS_GRACE_MS = 2_000;
@@ -75,8 +75,8 @@ export const PROCESS_TREE_KILL_TIMEOUT_MS = 10_000;
 /** Timeout for a task's log writers to drain their pipes. */
 export const LOG_DRAIN_MS = 10_000;
 /**
- * Number of processes that a scan of /proc reads concurrently, which limits the number of open file
- * descriptors.
+ * Number of processes that a scan of /proc reads concurrently. This limit bounds the number of open
+ * file descriptors.
  */
 export const PROCESS_SCAN_BATCH = 32;
 /** Maximum number of redirects to follow. Same as Go. */
@@ -95,7 +95,10 @@ export const LOCK_HOLDER_POLL_INTERVAL_MS = 50;
 export const TELEMETRY_FLUSH_MS = 100;
 /** Maximum telemetry datagram size, chosen to fit within the MTU. Same as Consul. */
 export const TELEMETRY_DATAGRAM_BYTES = 1400;
-/** Maximum series of one kind per flush, about ten times as many as an agent has. */
+/**
+ * Maximum number of series of each metric type per flush. The limit is about ten times the number
+ * of series that an agent normally has.
+ */
 export const TELEMETRY_SERIES_MAX = 10_000;
 /**
  * Maximum samples per 100 ms flush. Enough for about 40,000 requests per second with a few timers
@@ -110,6 +113,7 @@ export const TELEMETRY_RETRY_MS = 1_000;
 /** Maximum length of a Unix socket path (unix(7)). */
 export const SOCKET_PATH_MAX_BYTES = 107;
 /**
- * Timeout for a standby process to hand over its socket. An unrelated listener may never respond.
+ * Timeout for a standby process to release its socket. The timeout is needed because the listener
+ * may be an unrelated process that never responds.
  */
 export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;

@@ -40,13 +40,13 @@ export class ProcessPauseTracker implements Disposable {
   }
 
   /**
-   * Detects and records a stall. This also runs whenever the total is read, because after a stall a
-   * caller may run before the probe timer fires.
+   * Detects and records a stall. The check also runs whenever the total stall time is read, because
+   * a caller may read the total after a stall but before the probe timer fires.
    */
   #probe(): void {
     const lateMs = this.#clock.now() - this.#dueAt;
     if (lateMs < PROCESS_PAUSE_PROBE_INTERVAL_MS / 2) return;
-    // The stall may have begun right after the previous probe.
+    // Add a full probe interval, because the stall may have begun right after the previous probe.
     this.#lostMs += lateMs + PROCESS_PAUSE_PROBE_INTERVAL_MS;
     this.#dueAt = this.#clock.now() + PROCESS_PAUSE_PROBE_INTERVAL_MS;
   }

@@ -17,16 +17,16 @@ import { AF_INET, AF_INET6, CLONE_NEWNET, SOCK_NONBLOCK_CLOEXEC, SOCK_STREAM } f
 import { loadSystemCalls } from "./system-calls.ts";
 
 export interface NamespaceTarget {
-  /** An IP address, if `namespace` is set. */
+  /** The host to connect to. It must be an IP address if `namespace` is set. */
   readonly host: string;
   readonly port: number;
-  /** The file of the network namespace to connect from. Defaults to this process's namespace. */
+  /** Path of the network namespace from which to connect. Defaults to this process's namespace. */
   readonly namespace?: string | undefined;
 }
 
 /**
- * Connects over TCP, without a proxy. Another namespace requires CAP_SYS_ADMIN. Rejects with
- * `DialError`.
+ * Connects over TCP without a proxy. Connecting from another network namespace requires
+ * CAP_SYS_ADMIN. Rejects with `DialError`.
  */
 export async function dialInNamespace(
   { host, port, namespace }: NamespaceTarget,
@@ -61,8 +61,9 @@ export function dialSecureInNamespace(
 }
 
 /**
- * Creates a socket in another namespace, where it stays. Only this thread switches namespaces, and
- * no other code runs on it meanwhile. A helper process would take about 40 ms per connection.
+ * Creates a socket in another network namespace by briefly switching the current thread into that
+ * namespace. No other code runs on the thread during the switch, and the socket stays in the
+ * namespace afterward. Using a helper process for this would cost about 40 ms per connection.
  */
 async function openSocket(namespace: string, family: number): Promise<number> {
   const calls = await loadSystemCalls();

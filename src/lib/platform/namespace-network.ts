@@ -87,7 +87,8 @@ export class NamespaceNetwork extends RealNetwork {
           fail(String((message as { readonly error?: string }).error));
         else resolve(handle);
       });
-      // Has no effect if the socket was already received.
+      // Fail if the helper exits without sending a socket. This has no effect once the socket has
+      // been received.
       child.once("close", () => fail(stderr.trim()));
     });
   }

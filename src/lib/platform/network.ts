@@ -85,8 +85,8 @@ export class RealNetwork implements Network {
   }
 
   /**
-   * Listens on `target`, which is an address or a listening server whose handle is taken over.
-   * `address` is only used in error messages.
+   * Listens on `target`. If `target` is a server that is already listening, takes over that
+   * server's socket. `address` is used only in error messages.
    */
   protected listenAt(
     target: net.ListenOptions | net.Server,

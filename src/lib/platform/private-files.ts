@@ -41,7 +41,8 @@ export class RealPrivateFiles implements PrivateFiles {
     ]) {
       if (parent === undefined || parent === "" || !(await isInMemory(parent))) continue;
       const directory = join(parent, name);
-      // Only look: the directory is created by the first write, which may be in progress now.
+      // Check the directory without creating it. The first write creates the directory, and that
+      // write may already be in progress.
       const found = await lstat(directory).catch(() => undefined);
       const isUsable =
         found === undefined ? await isWritable(parent) : found.isDirectory() && found.uid === uid;

@@ -40,7 +40,8 @@ export async function buildLaunch(
     : ["/bin/sh", "-c", `exec ${ENV} ${unpack} "$@"`, "sh"];
   const restrict = [...ulimitPrefix(context.restrictions), ...privilegePrefix(context)];
   if (context.restrictions !== undefined) await checkPrefix(restrict);
-  // env(1) would take a program whose path contains "=" for another variable.
+  // env(1) would mistake a program path that contains "=" for a variable assignment, so run such a
+  // program through nice(1).
   const guard = command[0]?.includes("=") === true ? [findTool("nice"), "-n", "0"] : [];
   return {
     argv: [...restrict, ...withEnv, ...guard, ...command],
@@ -94,7 +95,8 @@ function rootOptions(
     ...added.filter((name) => name !== "all").map((name) => `+${name}`),
   ];
   if (dropped.length > 0) options.push(`--bounding-set=${changes.join(",")}`);
-  // Root gets the whole bounding set. Another user only gets ambient capabilities.
+  // Root receives every capability in the bounding set. Other users receive only ambient
+  // capabilities, so added capabilities must be made ambient.
   const granted = user === undefined || user.uid === 0 ? [] : added.map((name) => `+${name}`);
   if (dropped.length + granted.length > 0)
     options.push(`--inh-caps=${["-all", ...granted].join(",")}`);
@@ -154,8 +156,8 @@ function ulimitPrefix(restrictions: ProcessRestrictions | undefined): readonly s
 }
 
 /**
- * Runs a no-op command with the restrictions first, so that a failure to apply them is not mistaken
- * for a failure of the program.
+ * Verifies that the restrictions can be applied by running a no-op command with them. This
+ * distinguishes a failure to apply the restrictions from a failure of the program.
  */
 async function checkPrefix([program, ...args]: readonly string[]): Promise<void> {
   if (program === undefined) return;

@@ -75,7 +75,8 @@ async function readStat(
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const [state, parent, , session, , , flags] = fields;
   const isKernelThread = (Number(flags) & 0x200000) !== 0;
-  // A process whose first thread has exited is shown as a zombie while its other threads run.
+  // The kernel shows a process as a zombie once its main thread exits, even if other threads are
+  // still running. Check the thread count as well.
   const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
   return isKernelThread || hasExited
     ? undefined
@@ -86,7 +87,8 @@ async function readProc(pid: number, name: string): Promise<string> {
   try {
     return await readFile(`/proc/${pid}/${name}`, "latin1");
   } catch (error) {
-    // Running out of file descriptors must not look like a process that has exited.
+    // Rethrow file descriptor exhaustion errors. Otherwise, the caller would conclude that the
+    // process has exited.
     if (getSystemErrorCode(error) === "EMFILE" || getSystemErrorCode(error) === "ENFILE")
       throw error;
     return "";

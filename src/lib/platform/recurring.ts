@@ -46,8 +46,8 @@ export class RecurringTask implements Disposable {
   }
 
   /**
-   * Runs the task once. This is never awaited, so an exception from `failed` or `pauseMs` stops the
-   * process.
+   * Runs the task once. No caller awaits this method, so an exception from the `failed` or
+   * `pauseMs` callback becomes an unhandled rejection and stops the process.
    */
   async #run(): Promise<void> {
     this.#running = true;

@@ -3,8 +3,8 @@ import type { Socket } from "node:net";
 let hasWarned = false;
 
 /**
- * Returns the file descriptor of a socket, or undefined if it has none. Node has no public API for
- * this, so the function warns once if the private one disappears.
+ * Returns the file descriptor of a socket, or `undefined` if the socket has none. This relies on a
+ * private Node API, and the function warns once if that API is missing.
  */
 export function getSocketFd(socket: Socket): number | undefined {
   const { _handle: handle } = socket as { readonly _handle?: { readonly fd?: number } | null };

@@ -34,14 +34,15 @@ export interface SocketRelayOptions {
   readonly path: string;
   /** The Unix socket to which each connection is forwarded. */
   readonly target: string;
-  /** A file whose mode and group the socket gets. */
+  /** The file from which the socket's mode and group are copied. */
   readonly permissionsFrom: string;
 }
 
 /**
- * Starts a detached process that forwards one Unix socket to another, unless it already runs. A
- * bind mount of a socket stops working when its listener closes, but a mount of the relay's socket
- * survives restarts of the target. Rejects with `unavailable` if the relay cannot start.
+ * Starts a detached relay process that forwards one Unix socket to another, unless the relay is
+ * already running. A bind-mounted socket stops working when its listener closes, so mounting the
+ * relay's socket lets the mount survive restarts of the target. Rejects with `unavailable` if the
+ * relay cannot start.
  */
 export async function ensureSocketRelay({
   path,

@@ -42,9 +42,9 @@ const QUANTILES = [0.5, 0.9, 0.99] as const; // Same as Consul.
 /**
  * A Prometheus summary for one set of labels.
  *
- * Stores a bounded random sample of the last 30 to 60 seconds. This costs 0.05 µs per observation,
- * compared with a measured 2.4 µs for prom-client's digest, and is exact while all values fit in
- * the sample.
+ * The summary stores a bounded random sample of the last 30 to 60 seconds, and its quantiles are
+ * exact as long as all values fit in the sample. Recording a value takes 0.05 µs, compared with 2.4
+ * µs for prom-client's digest.
  */
 export class SummarySeries {
   readonly #labels: MetricLabels;

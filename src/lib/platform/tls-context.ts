@@ -127,7 +127,7 @@ export class TlsContext {
       servername: serverName,
       secureContext: this.#secureContext,
       rejectUnauthorized: false,
-      // Node's host name check would hide other verification errors.
+      // Disable Node's host name check, because its failure would hide other verification errors.
       checkServerIdentity: () => undefined,
     });
     socket.on("error", (error) => onFailed(handshakeError(error)));

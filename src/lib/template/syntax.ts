@@ -264,8 +264,8 @@ class PipelineParser {
   }
 
   /**
-   * Parses a chain of adjacent field accesses. Errors are reported at the field with index
-   * `before`.
+   * Parses a chain of field accesses, such as `.a.b`. `before` is the index of the field whose
+   * position is used in error messages.
    */
   #path(at: number, before: number, from = at): SourceSpan & { readonly path: readonly string[] } {
     const path: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Resolves when `signal` aborts, or immediately if it already has. Use it only with short-lived
- * signals, because the listener is never removed otherwise.
+ * Resolves when `signal` aborts, or immediately if it is already aborted. The listener is removed
+ * only on abort, so use this function only with short-lived signals.
  */
 export function waitForAbort(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

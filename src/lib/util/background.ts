@@ -1,8 +1,8 @@
 import { crashOnBug } from "./assert.ts";
 
 /**
- * Passes the failure of an unawaited task to `onError`. A `BugError`, or an exception from
- * `onError`, also stops the process.
+ * Calls `onError` if a background task fails. The process stops if the error is a `BugError` or if
+ * `onError` throws.
  */
 export function runInBackground(task: Promise<unknown>, onError: (error: unknown) => void): void {
   void task.then(undefined, (error: unknown) => {

@@ -1,16 +1,16 @@
 /** Approximate heap cost of one buffer object. */
 const CHUNK_OVERHEAD_BYTES = 256;
 /**
- * Memory overhead below which chunks are never compacted, so that typical input is copied only
- * once.
+ * Chunks are compacted only once their memory overhead reaches this size, so that typical input is
+ * copied only once.
  */
 const MIN_OVERHEAD_BYTES = 64 * 1024;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Accumulates chunks in at most twice their total size plus 64 KiB, however the sender splits them.
- * A plain array costs hundreds of bytes for each one-byte chunk, and a chunk that is a view keeps
- * its whole parent buffer alive.
+ * Accumulates byte chunks using at most twice their total size plus 64 KiB of memory, regardless of
+ * chunk size. A plain array has no such bound, because each one-byte chunk costs hundreds of bytes
+ * and each view keeps its whole parent buffer alive.
  */
 export class ByteCollector {
   #chunks: Uint8Array[] = [];

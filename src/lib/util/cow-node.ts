@@ -1,11 +1,11 @@
 /**
- * Maximum entries per node. With 64, a write to a tree of a million keys visits four nodes, and
- * copying one takes well under a microsecond.
+ * Maximum number of entries per node. With 64 entries, a write to a tree of a million keys visits
+ * four nodes, and copying a node takes well under a microsecond.
  */
 export const MAX_NODE_ENTRIES = 64;
 /**
- * A node with fewer entries is merged with a sibling if together they have at most
- * `MERGED_MAX_ENTRIES`.
+ * A node with fewer than this many entries is merged with a sibling, provided that the merged node
+ * has at most `MERGED_MAX_ENTRIES` entries.
  */
 const MIN_ENTRIES = 16;
 const MERGED_MAX_ENTRIES = 48;
@@ -78,8 +78,9 @@ export function findChildIndex(keys: readonly string[], key: string): number {
 }
 
 /**
- * Splits a full, writable node and returns the right half. When appending at the end, the left node
- * stays full, so that sorted inserts, such as a snapshot restore, produce full nodes.
+ * Splits a full, writable node and returns the new right node. If the new key goes at the end, the
+ * left node keeps all of its entries. Sorted inserts, such as a snapshot restore, therefore produce
+ * full nodes.
  */
 export function splitNode<V>(
   node: TreeNode<V>,

@@ -48,10 +48,11 @@ export interface SavePoint<V> {
 
 /**
  * A sorted map with string keys, implemented as a copy-on-write B+tree. Keys are ordered by code
- * unit, which is byte order for byte strings. \n`freeze` and `save` are O(1): they start a new
- * version (`edition`), and later writes copy the older nodes that they change. `get`, `set` and
- * `delete` are O(log n). With `weigh`, each node tracks the maximum weight of its subtree, so
- * `maxUnder` is also O(log n).
+ * unit, which is byte order for byte strings.
+ *
+ * `freeze` and `save` are O(1): they start a new version (`edition`), and later writes copy the
+ * older nodes that they change. `get`, `set` and `delete` are O(log n). With `weigh`, each node
+ * tracks the maximum weight of its subtree, so `maxUnder` is also O(log n).
  */
 export class CowTree<V> {
   #root: TreeNode<V> = createTreeNode<V>(0, true);

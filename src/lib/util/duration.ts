@@ -92,7 +92,7 @@ export function formatDurationMs(ms: number): string {
 }
 
 function fractionToNanoseconds(fraction: string, unit: bigint): bigint {
-  // Further digits are below nanosecond precision, even for hours.
+  // Ignore digits after the 18th. They amount to less than a nanosecond, even if the unit is hours.
   const digits = fraction.slice(0, 18);
   return digits === "" ? 0n : (BigInt(digits) * unit) / 10n ** BigInt(digits.length);
 }

@@ -7,8 +7,8 @@ export interface GoUnmarshalTarget {
   /** Dotted path from the root, or empty for the root itself. */
   readonly path: string;
   /**
-   * Whether the message includes the number's value, as Go's does when a number does not fit the
-   * target type.
+   * Whether to include the numeric value in the error message. Go includes the value when a number
+   * does not fit the target type.
    */
   readonly showsNumber?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * An element of a `Heap`. `heapAt` is its index, or -1 if it is not in a heap, which allows removal
- * from any position.
+ * An element of a `Heap`. `heapAt` is the element's index in the heap, or -1 if it is not in a
+ * heap. Storing the index lets the heap remove any element efficiently.
  */
 export interface HeapItem {
   heapAt: number;

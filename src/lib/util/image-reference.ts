@@ -37,8 +37,8 @@ function isDigest(text: string): boolean {
 }
 
 /**
- * Appends `:latest` to an image without a tag or digest, as Docker does. Leaves `process`
- * unchanged.
+ * Appends `:latest` to an image reference without a tag or digest, as Docker does. The special
+ * image name `process` is returned unchanged.
  */
 export function withDefaultTag(image: string): string {
   return image === "process" || image.includes("@") || /:[^/]*$/.test(image)

@@ -54,8 +54,8 @@ export function parseJsonFile(text: string): JsonValue {
 }
 
 /**
- * Maximum digits in an integer. Go has no type for longer ones, and parsing a million digits would
- * block the event loop for half a second.
+ * Maximum number of digits in an integer. No Go numeric type holds a longer integer, and parsing a
+ * million digits would block the event loop for half a second.
  */
 const MAX_DIGITS = 1_000;
 

@@ -29,8 +29,8 @@ const LONE_SURROGATE = /\p{Surrogate}/gu;
  */
 export function writeJson(value: JsonValue): string {
   if (typeof value === "string") return quoteJson(value);
-  // JavaScript and Go format numbers identically: shortest form, with exponents below 1e-6 and from
-  // 1e21.
+  // No conversion is needed, because JavaScript and Go format numbers identically. Both use the
+  // shortest form, and use exponent notation for magnitudes below 1e-6 or at least 1e21.
   if (value === null || typeof value !== "object") return String(value);
   if (isJsonArray(value)) {
     let text = "[";
@@ -48,8 +48,8 @@ export function writeJson(value: JsonValue): string {
 }
 
 /**
- * Returns the same text as `writeJson`, but uses `JSON.stringify` where the two agree. Several
- * times faster for large values.
+ * Returns the same text as `writeJson`, but is several times faster for large values. It uses
+ * `JSON.stringify` whenever that produces identical output.
  */
 export function writeLargeJson(value: JsonValue): string {
   try {

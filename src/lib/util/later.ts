@@ -1,6 +1,9 @@
 import { assert } from "./assert.ts";
 
-/** A value that is available immediately, through a `Later`, or through a promise. */
+/**
+ * A value that is either available immediately or delivered asynchronously by a `Later` or a
+ * promise.
+ */
 export type MaybeAsync<T> = T | Later<T> | Promise<T>;
 
 /** Receives the result of a `Later`. */
@@ -10,11 +13,12 @@ interface Continuation<T> {
 }
 
 /**
- * A single-consumer future that runs its continuation synchronously when it settles.
+ * A future with a single consumer, whose callback runs synchronously when the future settles.
  *
- * When a thousand requests wait for one change, the first gets its response before the second is
- * processed. With promises, all of them would advance one microtask at a time, delaying even the
- * first. Thousands can be pending, so each step allocates one object and no closures.
+ * When a thousand requests wait for the same change, the first request gets its response before the
+ * second is processed. Promises would interleave all the requests one microtask at a time, which
+ * would delay every response. Thousands of futures can be pending, so each step allocates only one
+ * object and no closures.
  */
 export class Later<T> implements PromiseLike<T> {
   #outcome: { readonly value: T } | { readonly error: unknown } | undefined;

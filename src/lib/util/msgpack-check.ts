@@ -1,6 +1,6 @@
 /**
- * Maximum nesting depth: the 1,000 levels allowed in client JSON, plus room for the rows and
- * responses that wrap it. A decoder's stack overflows at a few thousand.
+ * Maximum nesting depth. It allows the 1,000 levels that client JSON may have, plus the rows and
+ * responses that wrap that JSON. The decoder's stack overflows at a few thousand levels.
  */
 const MAX_DEPTH = 1_100;
 

@@ -19,8 +19,8 @@ export type FieldSchemas<T extends object> = {
 };
 
 /**
- * Data does not match its schema. The code is `corrupt`, which suits stored data; request handlers
- * convert it to another error.
+ * Thrown when data does not match its schema. The error code is `corrupt`, which is appropriate for
+ * stored data. Request handlers convert this error to a different code.
  */
 export class SchemaError extends KvorumError {
   override readonly name = "SchemaError";

@@ -1,9 +1,12 @@
-/** Login shells of non-interactive accounts. systemd, su and others still put them in `SHELL`. */
+/**
+ * Matches the placeholder login shells of non-interactive accounts. Tools such as systemd and su
+ * set `SHELL` to these programs even though they cannot run scripts.
+ */
 const NON_INTERACTIVE_SHELLS = /(^|\/)(nologin|false|true|sync|git-shell)$/;
 
 /**
- * Returns the shell for running scripts: `$SHELL` as in Consul if it is a real shell, and `/bin/sh`
- * otherwise.
+ * Returns the shell for running scripts. As in Consul, this is `$SHELL`. If that variable is empty
+ * or names a placeholder such as `nologin`, returns `/bin/sh`.
  */
 export function selectShell({
   SHELL: shell = "",

@@ -13,8 +13,9 @@ interface ConcurrencyLimiterOptions {
 export type LimitedJobRunner = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
- * A concurrency limiter that queues excess jobs. To keep a hung job from blocking others, its slot
- * is released after `patienceMs`, and the same client's next job bypasses the limit.
+ * A concurrency limiter that queues excess jobs. A job that runs longer than `patienceMs` loses its
+ * slot, so that a hung job cannot block the queue. The next job from the same client then bypasses
+ * the limit.
  */
 export class ConcurrencyLimiter {
   readonly #options: ConcurrencyLimiterOptions;

@@ -1,5 +1,5 @@
-// Decodes text files that users write. Editors and shells add byte order marks, save UTF-16 or
-// use CRLF line endings; all of these must read the same as plain UTF-8.
+// Decodes user-written text files. Editors and shells may add a byte order mark, save as UTF-16 or
+// use CRLF line endings. All of these variants decode to the same text as plain UTF-8.
 import { FileError } from "./file-error.ts";
 
 /**
@@ -23,8 +23,8 @@ export function decodeText(bytes: Uint8Array, name: string): string {
 }
 
 /**
- * Like `decodeText`, but tolerates invalid UTF-8. For files such as PEM, where only ASCII has
- * meaning.
+ * Decodes text like `decodeText`, but tolerates invalid UTF-8. Use this for formats such as PEM, in
+ * which only ASCII characters are significant.
  */
 export function decodeAsciiText(bytes: Uint8Array, name: string): string {
   return detectEncoding(bytes) === "UTF-8"
@@ -44,7 +44,8 @@ function detectEncoding([first, second, third, fourth]: Uint8Array):
   | "UTF-16BE"
   | "UTF-32" {
   if ((first === 0 && second === 0) || (third === 0 && fourth === 0)) return "UTF-32";
-  // Without a byte order mark, a leading ASCII character still reveals UTF-16 by its zero byte.
+  // Detect UTF-16 by its byte order mark, or by the zero byte in a leading ASCII character if there
+  // is no mark.
   if ((first === 0xff && second === 0xfe) || second === 0) return "UTF-16LE";
   if ((first === 0xfe && second === 0xff) || first === 0) return "UTF-16BE";
   return "UTF-8";

@@ -13,7 +13,7 @@ export interface Authorizer {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId: string;
   /**
-   * Checks access to one named resource. `list` access applies to key listings when
+   * Reports whether the token may access a named resource. Listing keys requires `list` access if
    * `acl.enable_key_list_policy` is set.
    */
   allows(resource: NamedResource, name: string, access: "read" | "list" | "write"): boolean;
@@ -183,6 +183,9 @@ function getOrCreateTable(
   return found;
 }
 
-/** Authorizers that allow or deny everything, for management tokens and tokens without a policy. */
+/**
+ * `ALLOW_ALL` is the authorizer for management tokens. `DENY_ALL` is the authorizer for tokens that
+ * have no policy.
+ */
 export const ALLOW_ALL: Authorizer = createAuthorizer([], "allow");
 export const DENY_ALL: Authorizer = createAuthorizer([], "deny", { needsHost: true });

@@ -13,8 +13,8 @@ const rule = (
 });
 
 /**
- * Returns the rules of a service identity: register the service and its sidecar, and discover other
- * services.
+ * Returns the rules of a service identity. They allow registering the service and its sidecar
+ * proxy, and discovering other services.
  */
 export function buildServiceIdentityRules(service: string): PolicyRules {
   return {
@@ -28,7 +28,9 @@ export function buildServiceIdentityRules(service: string): PolicyRules {
   };
 }
 
-/** Returns the rules of a node identity: register the node and discover services. */
+/**
+ * Returns the rules of a node identity. They allow registering the node and discovering services.
+ */
 export function buildNodeIdentityRules(node: string): PolicyRules {
   return {
     named: [rule("node", node, false, "write"), rule("service", "", true, "read")],

@@ -43,7 +43,9 @@ export interface PolicyRules {
   readonly whole: { readonly [R in GlobalResource]?: AccessLevel };
 }
 
-/** The Go type and field names with which Consul prints an invalid rule in error messages. */
+/**
+ * The Go type and field names that Consul uses when it prints an invalid rule in an error message.
+ */
 const GO_FIELDS: {
   readonly [R in NamedResource]: readonly [type: string, name: string, more: string];
 } = {
@@ -68,7 +70,8 @@ export function parseRules(text: string): PolicyRules {
     const raw = tree[resource];
     if (raw === undefined || raw === "") continue;
     if (raw === "read" || raw === "write" || raw === "deny") whole[resource] = raw;
-    // Earlier versions stored `mesh` rules without validating them, and those policies must load.
+    // Treat an invalid `mesh` rule as `deny`. Earlier versions stored these rules without
+    // validation, and their policies must still load.
     else if (resource === "mesh") whole.mesh = "deny";
     else throw invalidPolicyError(resource, JSON.stringify(raw));
   }

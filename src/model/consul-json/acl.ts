@@ -13,7 +13,7 @@ import type {
 import type { ObjectRow } from "../changes.ts";
 import { writeList, writeStringList } from "./write.ts";
 
-/** Replaces a secret that the caller may not read. */
+/** The placeholder that is returned in place of a secret that the caller may not read. */
 const HIDDEN_SECRET = "<hidden>";
 
 type Names = Readonly<Record<string, string>>;

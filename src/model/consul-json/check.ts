@@ -33,7 +33,10 @@ export function writeChecks(checks: readonly Check[]): string {
 /** Memoized `writeChecks`, for responses that are sent to many clients. */
 export const writeCheckList = memoizeEncoder(writeChecks);
 
-/** Encodes `Check.definition`, which is either the output of the `definition` decoder or absent. */
+/**
+ * Encodes `Check.definition`. The value must come from the `definition` decoder, and an absent
+ * value is encoded as `{}`.
+ */
 function writeDefinition(definition: unknown): string {
   return typeof definition === "object" && definition !== null
     ? writeJson(definition as JsonObject)
@@ -69,8 +72,8 @@ const definitionBody = struct(
     H2PingUseTLS: goBool,
     OSService: goString,
     SessionName: unimplementedField,
-    // The Go API client's names for the three durations. They take precedence if set, and appear
-    // only in transactions.
+    // The Go API client sends the three durations under these names, but only in transactions. If
+    // set, these fields override the standard duration fields.
     IntervalDuration: goDuration,
     TimeoutDuration: goDuration,
     DeregisterCriticalServiceAfterDuration: goDuration,

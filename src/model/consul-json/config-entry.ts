@@ -8,7 +8,7 @@ import {
 import type { ConfigEntryRow } from "../config-entries.ts";
 import { decodeJson, goString, JsonDecodeError, struct } from "./go-struct.ts";
 
-/** Fields whose contents are chosen by the user, and are therefore not renamed. */
+/** Fields with user-defined contents. The keys inside these fields are not renamed. */
 const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);
 /** Maps whose keys are chosen by the user, and whose values have fields of their own. */
 const KEYED_FIELDS = new Set(["Subsets", "Failover"]);
@@ -31,7 +31,10 @@ const header = struct(
   { Kind: goString, Name: goString, Namespace: goString, Partition: goString },
   { loose: true },
 );
-/** Fields that are stored outside `fields`, or assigned by the server. */
+/**
+ * Matches the names of fields that are not stored in `ConfigEntryRow.fields`, because they are
+ * stored separately or assigned by the server.
+ */
 const HEADER_FIELD = /^(kind|name|namespace|partition|createindex|modifyindex|hash)$/i;
 
 /**

@@ -57,8 +57,8 @@ export interface CoordinateUpdate {
 }
 
 /**
- * Decodes a `coordinate/update` body. Throws `JsonDecodeError` if it is invalid or has no
- * coordinate, a case that crashes Consul 1.8.7.
+ * Decodes a `coordinate/update` body. Throws `JsonDecodeError` if the body is invalid or has no
+ * coordinate. (A missing coordinate crashes Consul 1.8.7.)
  */
 export function decodeCoordinateUpdate(value: JsonValue): CoordinateUpdate {
   const { Datacenter, Node, Segment, Coord, Token } = decodeJson(body, value);

@@ -19,7 +19,10 @@ import { encodePorts, portsField, toServicePorts } from "./ports.ts";
 import { proxySettingsField } from "./proxy.ts";
 import { meshField, TENANCY_FIELDS, unimplementedField } from "./unsupported.ts";
 
-/** Fields shared by standalone and nested checks, each verified against Consul 1.8.7. */
+/**
+ * The fields that standalone and nested checks have in common. Their behavior was verified against
+ * Consul 1.8.7.
+ */
 const CHECK_FIELDS = {
   ...TENANCY_FIELDS,
   UDP: goString,

@@ -127,8 +127,8 @@ export function clampIndex(value: bigint): number {
 }
 
 /**
- * A duration in nanoseconds, from a Go duration string or a number. As in Consul, other types
- * decode to 0.
+ * Decodes a Go duration string or a number to nanoseconds. As in Consul, any other JSON type
+ * decodes to 0.
  */
 export const goDuration: GoFieldDecoder<bigint> = {
   zero: 0n,
@@ -251,7 +251,7 @@ export function struct<F extends Fields>(
 ): GoFieldDecoder<DecodedStruct<F>> {
   const byFold = new Map(Object.keys(fields).map((field) => [field.toLowerCase(), field]));
   const spellings = new Map(Object.entries(options.spellings ?? {}));
-  // Each zero value has its field's type.
+  // The cast is safe because each zero value has the type of its field.
   const zero = Object.fromEntries(
     Object.entries(fields).map(([field, kind]) => [field, kind.zero]),
   ) as DecodedStruct<F>;
@@ -273,8 +273,8 @@ export function struct<F extends Fields>(
           throw new UnknownFieldError(inputName);
         }
         const member = value[inputName] ?? null;
-        // In Go, `null` leaves a field unchanged unless it is a pointer, map or slice. This matters
-        // only if the name appeared earlier in a different case.
+        // In Go, `null` leaves a field unchanged unless the field is a pointer, map or slice. This
+        // matters only if the input has already set the same field with different capitalization.
         if (member === null && kind.zero !== undefined) continue;
         const read = kind.read(member, {
           struct: shortName,
@@ -285,7 +285,8 @@ export function struct<F extends Fields>(
       }
       for (const [field, read] of Object.entries(aliased))
         if (isZeroValue(out[field])) out[field] = read;
-      return out as DecodedStruct<F>; // Each field was decoded by its own decoder.
+      // The cast is safe because each field was decoded by its own decoder.
+      return out as DecodedStruct<F>;
     },
   };
 }

@@ -29,8 +29,8 @@ export class KvListCache {
   readonly #out = new JsonByteWriter();
   #cachedBytes = 0;
   /**
-   * The most recent list that was too large to cache. Requests reuse it until it is
-   * garbage-collected.
+   * A weak reference to the most recent list that was too large to cache. Requests can reuse the
+   * list until it is garbage-collected.
    */
   #oversized: WeakRef<EncodedList> | undefined;
 

@@ -15,14 +15,14 @@ import { enterpriseField, meshField, peeringField } from "./unsupported.ts";
 
 const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
-/** Encodes `ServiceInstance.proxy`, which is either decoded proxy settings or absent. */
+/** Encodes `ServiceInstance.proxy`. An absent value is encoded as empty proxy settings. */
 export function writeProxy(settings: unknown): string {
   return typeof settings === "object" && settings !== null
     ? writeJson(settings as JsonObject)
     : EMPTY_PROXY;
 }
 
-/** Encodes `ServiceInstance.connect`, which is either decoded Connect settings or absent. */
+/** Encodes `ServiceInstance.connect`. An absent value is encoded as `{}`. */
 export function writeConnect(settings: unknown): string {
   return typeof settings === "object" && settings !== null
     ? writeJson(settings as JsonObject)

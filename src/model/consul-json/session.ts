@@ -70,8 +70,8 @@ const DEFAULT_CHECK = "serfHealth";
 
 /**
  * Decodes a list of check IDs. An omitted field selects the default check, and `null` selects no
- * checks. A `null` first element also selects the default check, because Go decodes over the
- * default list.
+ * checks. If the first element is `null`, it becomes the default check, because Go decodes into a
+ * list that already holds that check.
  */
 const checkIds: GoFieldDecoder<readonly string[] | undefined> = {
   zero: undefined,

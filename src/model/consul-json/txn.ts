@@ -188,7 +188,7 @@ function toKvOp(decoded: NonNullable<DecodedTxnOp["KV"]>): TxnOp {
 }
 
 function asCatalogVerb(verb: string): CatalogVerb | undefined {
-  // Safe because of the `includes` check.
+  // The cast is safe because `includes` has verified the verb.
   return CATALOG_VERBS.includes(verb) ? (verb as CatalogVerb) : undefined;
 }
 

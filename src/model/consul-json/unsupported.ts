@@ -2,8 +2,9 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.t
 import { type GoFieldDecoder, JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
 
 /**
- * Creates a decoder for a field that Kvorum does not implement. Clients send such fields even when
- * unset, so it accepts empty values and `defaultValue`, and rejects any other by the field's name.
+ * Creates a decoder for a field that Kvorum does not implement. The decoder accepts empty values
+ * and `defaultValue`, because clients send such fields even when they are unset. Any other value
+ * causes an error that names the field.
  */
 export function unsupported(reason: string, defaultValue = ""): GoFieldDecoder<undefined> {
   return {
@@ -25,7 +26,10 @@ export const meshField = unsupported("Kvorum has no service mesh");
 export const peeringField = unsupported("Kvorum has no cluster peering");
 export const unimplementedField = unsupported("Kvorum does not implement it");
 
-/** Rejects a namespace with the error of Consul 1.8.7, to which routes append their own hint. */
+/**
+ * Rejects a non-default namespace with the same error as Consul 1.8.7. HTTP routes append their own
+ * hint to the error message.
+ */
 const namespaceField: GoFieldDecoder<undefined> = {
   zero: undefined,
   read(value) {

@@ -8,7 +8,7 @@ import {
   struct,
 } from "./types.ts";
 
-/** Proxy settings are stored as raw JSON. Missing fields read as Go zero values. */
+/** Proxy settings as raw JSON. Filters treat a missing field as its Go zero value. */
 type Settings = unknown;
 
 function getProperty(name: string): (settings: Settings) => unknown {

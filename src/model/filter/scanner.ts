@@ -4,8 +4,9 @@ import { FilterSyntaxError } from "./errors.ts";
 const WHITESPACE = "[ \\t\\r\\n]";
 
 /**
- * Matches terminals and tracks those expected at the furthest position reached, for PEG-style error
- * messages (Ford 2004) that match Consul's parser.
+ * Matches terminal symbols in a filter expression. The scanner records which terminals were
+ * expected at the furthest position that it reached, so that it can build the same PEG-style error
+ * messages (Ford 2004) as Consul's parser.
  */
 export class Scanner {
   readonly text: string;

@@ -1,4 +1,4 @@
-// Fields that the API server sets to a default are required in these types.
+// These types declare a field as required if the API server always fills in a default for it.
 import type { Condition, KubeObject, ObjectReference, StringMap, Time } from "./meta.ts";
 import type { NodeSelector, ResourceList, ResourceRequirements } from "./pod.ts";
 
@@ -93,7 +93,10 @@ export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
   };
 }
 
-/** Marks the storage class of claims that name none. */
+/**
+ * The annotation that marks the default storage class, which applies to claims that do not specify
+ * a class.
+ */
 export const DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class";
 
 export interface StorageClass extends KubeObject<"StorageClass"> {

@@ -41,7 +41,10 @@ export function findHostAccess(spec: PodSpec): string | undefined {
   return Object.entries(settings).find(([, isSet]) => isSet)?.[0];
 }
 
-/** Containers have `NET_BIND_SERVICE` by default, and many charts drop all others and add it. */
+/**
+ * Reports whether adding a capability grants extra privileges. `NET_BIND_SERVICE` does not:
+ * containers have it by default, and many Helm charts drop all capabilities and then add it back.
+ */
 function isPowerful(capability: string): boolean {
   return capability.toUpperCase().replace(/^CAP_/, "") !== "NET_BIND_SERVICE";
 }

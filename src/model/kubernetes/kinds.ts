@@ -25,7 +25,10 @@ import type {
   StatefulSet,
 } from "./workloads.ts";
 
-/** The release whose API is served. Charts would read a suffix after `-` as a prerelease. */
+/**
+ * The Kubernetes release whose API Kvorum serves. The suffix starts with `+`, because Helm charts
+ * would treat a `-` suffix as a prerelease.
+ */
 export const KUBERNETES_VERSION = "v1.34.0+kvorum";
 
 export interface KindInfo {
@@ -114,7 +117,10 @@ type TypedObject =
   | StatefulSet
   | StorageClass;
 
-/** The type of a kind's objects. Kinds that no controller reads have only the common fields. */
+/**
+ * The type of the objects of kind `K`. If no controller reads that kind, the type has only the
+ * fields common to all objects.
+ */
 export type ObjectOf<K extends Kind> = K extends TypedObject["kind"]
   ? Extract<TypedObject, { readonly kind: K }>
   : KubeObject<K>;

@@ -21,7 +21,7 @@ export interface ObjectMeta {
   readonly annotations?: StringMap;
   readonly ownerReferences?: readonly OwnerReference[];
   readonly finalizers?: readonly string[];
-  /** For a pod, this is the end of the grace period. */
+  /** For a pod, this timestamp is the time at which its termination grace period ends. */
   readonly deletionTimestamp?: Time;
   readonly deletionGracePeriodSeconds?: number;
   readonly managedFields?: readonly ManagedFieldsEntry[];

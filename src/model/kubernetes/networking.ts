@@ -1,4 +1,4 @@
-// Fields that the API server sets to a default are required in these types.
+// These types declare a field as required if the API server always fills in a default for it.
 import type { IntOrString, KubeObject, ObjectReference, StringMap } from "./meta.ts";
 import type { Protocol } from "./pod.ts";
 

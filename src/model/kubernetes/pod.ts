@@ -1,4 +1,4 @@
-// Fields that the API server sets to a default are required in these types.
+// These types declare a field as required if the API server always fills in a default for it.
 import type {
   Condition,
   IntOrString,
@@ -112,7 +112,7 @@ export interface FieldSelector {
 export interface ResourceFieldSelector {
   readonly containerName?: string;
   readonly resource: string;
-  /** `0` means 1. */
+  /** A divisor of `0` is treated as 1. */
   readonly divisor?: Quantity;
 }
 

@@ -9,7 +9,10 @@ export function listRequirements(selector: LabelSelector): readonly SelectorRequ
   return [...equalities, ...(selector.matchExpressions ?? [])];
 }
 
-/** Reports whether labels match. An empty selector matches everything, an absent one nothing. */
+/**
+ * Reports whether labels match a selector. An empty selector matches all labels, and an absent
+ * selector never matches.
+ */
 export function matchesSelector(
   selector: LabelSelector | undefined,
   labels: StringMap | undefined,

@@ -1,4 +1,4 @@
-// Fields that the API server sets to a default are required in these types.
+// These types declare a field as required if the API server always fills in a default for it.
 import type { PersistentVolumeClaimSpec } from "./cluster.ts";
 import type {
   Condition,
@@ -118,7 +118,10 @@ export interface ControllerRevision extends KubeObject<"ControllerRevision"> {
   readonly data?: unknown;
 }
 
-/** The API server sets the defaults and the selector of a Job, but not of a CronJob's template. */
+/**
+ * The spec of a Job. The API server fills in defaults and the selector for a Job, but not for the
+ * job template of a CronJob.
+ */
 export interface JobSpec {
   readonly template: PodTemplateSpec;
   readonly selector?: LabelSelector;

@@ -18,9 +18,15 @@ export interface ObjectReference {
  * mention are left alone.
  */
 export interface ApplyRequest {
-  /** Stored in every object, together with `owner`. If absent, objects keep their namespace. */
+  /**
+   * The namespace to set on every object in the request, along with `owner`. If absent, each object
+   * keeps its current namespace.
+   */
   readonly namespace?: string;
-  /** Adopts objects without an owner. The request fails for an object with a different owner. */
+  /**
+   * The owner to set on the objects, including existing objects that have no owner. The request
+   * fails if an object has a different owner.
+   */
   readonly owner?: Owner;
   readonly networks?: readonly NetworkSpec[];
   readonly secrets?: readonly SecretSpec[];
@@ -35,7 +41,10 @@ export interface ApplyRequest {
 
 /** Removing an object that does not exist has no effect. */
 export interface ObjectRemoval extends ObjectReference {
-  /** Keeps the object with a warning, instead of failing the request, if it is still in use. */
+  /**
+   * If true, an object that is still in use is not removed, and the request returns a warning
+   * instead of failing.
+   */
   readonly ifUnused?: boolean;
 }
 

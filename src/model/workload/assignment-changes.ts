@@ -55,8 +55,8 @@ export function applyAssignmentChanges(
 }
 
 /**
- * Returns the IDs of the secrets, configs and networks that the tasks reference. `named` holds the
- * references by name, keyed by `getDataKey`.
+ * Returns the IDs of the secrets, configs and networks that the tasks reference. References that
+ * use a name instead of an ID are returned in `named`, keyed by `getDataKey`.
  */
 export function getTaskDependencyIds(tasks: Assignments["tasks"]): Readonly<
   Record<"secrets" | "configs" | "networks", ReadonlySet<string>>

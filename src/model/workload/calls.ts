@@ -51,11 +51,14 @@ export interface Assignments {
   readonly secrets: readonly SecretRow[];
   readonly configs: readonly ConfigRow[];
   readonly networks: readonly NetworkRow[];
-  /** All volumes that are bound to the node, even in a partial response. Absent if none is. */
+  /**
+   * All volumes that are bound to the node. The list is complete even in a partial response, and
+   * absent if the node has no volumes.
+   */
   readonly volumes?: readonly VolumeRow[];
   /**
-   * In a changes-only response, the ID and `modifyIndex` of each row that is omitted from the lists
-   * above because it is unchanged.
+   * A changes-only response omits unchanged rows from the other lists. This field holds the ID and
+   * `modifyIndex` of each omitted row.
    */
   readonly unchanged?: "all" | readonly (readonly [id: string, modifyIndex: number])[];
   /**
@@ -133,8 +136,8 @@ export interface NodeReport {
 }
 
 /**
- * An agent's request to become a swarm node. It is either a joining node with a join token secret
- * or an existing cluster member.
+ * An agent's request to become a swarm node. The agent either presents a join token secret or is
+ * already a member of the cluster.
  */
 export interface NodeAdmissionRequest {
   /** The join token secret. Empty for an existing cluster member, which needs no further proof. */

@@ -1,7 +1,7 @@
 import { isProcessImage } from "./process-image.ts";
 import type { Capability, MissingCapability, NetworkRow, NodeRow, TaskRow } from "./rows.ts";
 
-/** The name of each capability in messages. */
+/** The display name of each capability, for use in messages. */
 export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
   containers: "containers",
   processes: "process tasks",

@@ -9,7 +9,10 @@ export interface ContainerOptions {
   readonly Name?: string;
   /** Limits for this container. If absent, the limits of the task apply. */
   readonly Limits?: Resources & { readonly Pids?: number };
-  /** If absent, the image is pulled, and a local copy is used if that fails. */
+  /**
+   * Specifies when to pull the image. By default, the node pulls the image and falls back to a
+   * local copy if the pull fails.
+   */
   readonly PullPolicy?: "always" | "missing" | "never";
   /** The image platform to pull, such as `linux/arm64`. */
   readonly Platform?: string;
@@ -25,11 +28,14 @@ export interface ContainerOptions {
   /** Ports that probes and endpoints can refer to by name. */
   readonly Ports?: readonly ContainerPort[];
   readonly Probes?: {
-    /** Suspends the other probes until it succeeds. A failure stops the container. */
+    /**
+     * The readiness and liveness probes do not run until this probe succeeds. If this probe fails,
+     * the container is stopped.
+     */
     readonly Startup?: Probe;
     /** Decides whether the task receives traffic and counts as available. */
     readonly Readiness?: Probe;
-    /** A failure stops the container. */
+    /** If this probe fails, the container is stopped. */
     readonly Liveness?: Probe;
   };
   readonly Hooks?: {
@@ -89,8 +95,9 @@ export interface Probe extends ContainerAction {
 }
 
 /**
- * Refers by name to the latest version of a secret or config that has `Entries`. Unless the
- * reference is optional, the container waits until the object and the requested keys exist.
+ * A reference by name to a secret or config that has `Entries`. It always resolves to the latest
+ * version. Unless the reference is optional, the container does not start until the object and the
+ * requested keys exist.
  */
 export interface DataReference {
   readonly Kind: "secret" | "config";
@@ -102,8 +109,9 @@ export interface DataReference {
 export type TaskField = "id" | "name" | "ordinal" | "address" | "node-name" | "node-address";
 
 /**
- * Defines the variable `Name` from `Value`, `Field`, or `Key` of `Data`. With `Data` but no `Key`,
- * it defines a variable for every entry, and `Name` is their prefix.
+ * Defines the environment variable `Name`. Its value comes from `Value`, from `Field`, or from the
+ * entry `Key` in `Data`. If `Data` is set without `Key`, each entry becomes a variable, and `Name`
+ * is the prefix of their names.
  */
 export interface EnvSource {
   readonly Name: string;
@@ -121,15 +129,18 @@ export interface TaskVolume {
   readonly Name: string;
   /** An initially empty, world-writable directory that is deleted with the task. */
   readonly Scratch?: { readonly InMemory?: boolean; readonly SizeBytes?: number };
-  /** A read-only directory that follows changes to its sources, unless mounted with a subpath. */
+  /**
+   * A read-only directory whose files are updated when their sources change. The files are not
+   * updated if the volume is mounted with a subpath.
+   */
   readonly Files?: readonly FileSource[];
   /** The name of a volume object. With `PerSlot`, `-ORDINAL` is appended to the name. */
   readonly Persistent?: { readonly Name: string; readonly PerSlot?: boolean };
 }
 
 /**
- * Defines the file `Path` from `Value`, `Field`, or `Key` of `Data`. With `Data` but no `Key`, it
- * defines a file for every entry, and `Path` is empty.
+ * Defines the file at `Path`. Its content comes from `Value`, from `Field`, or from the entry `Key`
+ * in `Data`. If `Data` is set without `Key`, each entry becomes a file, and `Path` is empty.
  */
 export interface FileSource {
   readonly Path: string;
@@ -150,10 +161,12 @@ export interface ContainerStatus {
   /** Whether the startup probe has succeeded. */
   readonly started: boolean;
   readonly ready: boolean;
-  /** Number of restarts in place. */
+  /** Number of times that the container has been restarted within the same task. */
   readonly restarts: number;
   readonly startedAt?: number;
-  /** The most recent exit. It belongs to the previous run unless `state` is `exited`. */
+  /**
+   * The container's most recent exit. If `state` is not `exited`, this describes the previous run.
+   */
   readonly lastExit?: ContainerExit;
 }
 
@@ -181,8 +194,8 @@ export interface TaskOptions<Container> {
   /** The labels by which endpoints and affinity rules select the task. */
   readonly Labels?: Labels;
   /**
-   * Containers that run one after another, each to completion, before the main container starts.
-   * One with `Background` set only has to start; it keeps running, and stops last.
+   * Containers that run to completion, one at a time, before the main container starts. An init
+   * container with `Background` set only has to start. It then keeps running and is stopped last.
    */
   readonly InitContainers?: readonly (Container & { readonly Background?: boolean })[];
   /**
@@ -199,7 +212,7 @@ export interface TaskOptions<Container> {
   readonly ContainerRestart?: "always" | "on-failure" | "never";
   /** Determines the instance name, which is also the default host name. */
   readonly Instance?: { readonly Prefix: string; readonly Suffix: "id" | "ordinal" | "none" };
-  /** The DNS domain under the host name, such as `db.shop.svc.cluster.local`. */
+  /** The DNS domain that is appended to the host name, such as `db.shop.svc.cluster.local`. */
   readonly Domain?: string;
   /** The group that owns the task's volumes. It is added to the groups of every container. */
   readonly VolumeGroup?: number;

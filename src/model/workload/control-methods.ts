@@ -33,7 +33,10 @@ const yields = <T>() => returns<ControlResult<T>>();
 const serviceSpec = rejectUnknownFields(serviceSpecSchema);
 const rollbackTarget: Schema<"previous" | number> = (value, path) =>
   value === "previous" ? value : count(value, path);
-/** Only the labels can change. `name` and `data` are checked against the stored object. */
+/**
+ * An update to a secret or config. Only the labels can change. `name` and `data` are compared with
+ * the stored object.
+ */
 const dataUpdate = {
   target: text,
   version: uint64,
@@ -52,9 +55,12 @@ export const CONTROL_METHODS = {
   "Workload.Apply": defineWriteMethod({ apply: applyRequestSchema }, yields<ApplyResult>()),
   /** Returns the leader's copy of a spec, without registry credentials, as the base of an update. */
   "Service.GetSpec": defineWriteMethod({ target: text }, yields<ServiceSpec>()),
-  /** Generates a name if the spec's is empty. */
+  /** Creates a service. Generates a name if the spec has none. */
   "Service.Create": defineWriteMethod({ spec: serviceSpec }, yields<CreatedObject>()),
-  /** Containers without registry credentials get those of the spec in `credentialsFrom`. */
+  /**
+   * Updates a service. A container that has no registry credentials inherits them from the stored
+   * spec that `credentialsFrom` selects.
+   */
   "Service.Update": defineWriteMethod(
     {
       target: text,
@@ -68,7 +74,10 @@ export const CONTROL_METHODS = {
   "Service.Remove": defineWriteMethod({ target: text }, yields<void>()),
   /** Resumes an update that paused after its canaries. */
   "Service.Promote": defineWriteMethod({ target: text }, yields<void>()),
-  /** Unbinds a slot, or all waiting slots, from their nodes, or binds them to `node` instead. */
+  /**
+   * Releases the volume binding of one slot, or of all slots that are waiting for their node. If
+   * `node` is set, the slots are bound to that node.
+   */
   "Service.Release": defineWriteMethod(
     { target: text, slot: optional(count), node: optionalText },
     yields<VolumeRelease>(),
@@ -93,7 +102,10 @@ export const CONTROL_METHODS = {
     { selector: labelSelectorSchema, until: optionalInt },
     yields<readonly string[]>(),
   ),
-  /** `unlockKey` (base64) replaces the random key that autolock would otherwise get. */
+  /**
+   * Updates the cluster. If `unlockKey` (base64) is set, autolock uses it instead of a randomly
+   * generated key.
+   */
   "Cluster.Update": defineWriteMethod(
     {
       version: uint64,
@@ -128,7 +140,7 @@ export type ControlCaller = <M extends ControlMethod>(
   request: ControlRequest<M>,
 ) => Promise<ControlResult<ControlValue<M>>>;
 
-/** Builds the entries of a method table that has the same rule for every control method. */
+/** Builds a table with one entry per control method, by calling `create` for each method. */
 export function forEachControlMethod<T>(
   create: (method: ControlMethod) => T,
 ): Readonly<Record<ControlMethod, T>> {

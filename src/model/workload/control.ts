@@ -1,7 +1,10 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
 import type { ObjectReference } from "./apply.ts";
 
-/** Why the leader rejected a change, and the general error code of each reason. Append only. */
+/**
+ * Maps each reason for which the leader can reject a change to a general error code. This list is
+ * append-only.
+ */
 const ERROR_CODES = {
   /** An argument is malformed or exceeds a limit. */
   "bad-request": "bad-request",

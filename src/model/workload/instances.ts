@@ -29,7 +29,10 @@ export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running" && status.ready !== false;
 }
 
-/** Returns the Unix time in milliseconds since which a task is ready, if it is. */
+/**
+ * Returns the Unix time in milliseconds at which a task became ready, or `undefined` if it is not
+ * ready.
+ */
 export function getReadySince(task: Pick<TaskRow, "status">): number | undefined {
   const { readyChangedAt, startedAt, at } = task.status;
   return isTaskReady(task) ? (readyChangedAt ?? startedAt ?? at) : undefined;

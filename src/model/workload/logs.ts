@@ -12,7 +12,7 @@ export interface TaskLogOptions {
   readonly follow: boolean;
   /** The name of one of the task's containers. Defaults to the main container. */
   readonly container?: string | undefined;
-  /** Selects the container's run before its last restart in place. */
+  /** If true, returns the logs of the container's previous run, before its last restart. */
   readonly previous?: boolean | undefined;
 }
 

@@ -22,7 +22,10 @@ export function parseMtuOption(options: Labels): number | "invalid" | undefined 
   return mtu >= MTU_RANGE.min && mtu <= MTU_RANGE.max ? mtu : "invalid";
 }
 
-/** Reports whether a network is the placeholder for a built-in network of each engine. */
+/**
+ * Reports whether a network is a placeholder for one of Docker Engine's built-in networks, such as
+ * `bridge` or `host`.
+ */
 export function isPredefinedNetwork({
   spec,
 }: {

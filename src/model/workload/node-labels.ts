@@ -7,7 +7,10 @@ const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
   ["aarch64", "arm64"],
 ]);
 
-/** Rows are immutable, and the scheduler reads the labels of every node for each placement. */
+/**
+ * Caches each node's labels, because the scheduler reads them for every placement. Rows are
+ * immutable, so entries never become stale.
+ */
 const labelCache = new WeakMap<NodeRow, Labels>();
 
 /** Converts the kernel's name of an architecture to the name that images use, such as `amd64`. */

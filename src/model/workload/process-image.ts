@@ -1,5 +1,6 @@
 /**
- * The image name that selects a plain process, with and without the tag that the Docker CLI adds.
+ * The image names that make a task run as a plain process. The Docker CLI adds the `latest` tag, so
+ * both forms are accepted.
  */
 const PROCESS_IMAGES = new Set(["process", "process:latest"]);
 

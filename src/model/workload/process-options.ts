@@ -2,7 +2,10 @@ import { listContainers } from "./instances.ts";
 import { isProcessImage } from "./process-image.ts";
 import type { ContainerSpec, Privileges, TaskSpec } from "./spec.ts";
 
-/** Docker's ulimit names, except `locks`, which Linux ignores and Kvorum uses to mark tasks. */
+/**
+ * The ulimit names that Docker supports, except `locks`. Linux ignores that limit, so Kvorum uses
+ * it to mark the processes of a task.
+ */
 const ULIMITS = new Set(
   "as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(
     " ",
@@ -29,14 +32,15 @@ const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
   Dir: supported,
   User: supported,
   Groups: supported,
-  Init: supported, // The host's init process reaps orphans.
+  // Process tasks need no init of their own, because the host's init process reaps orphans.
+  Init: supported,
   StopSignal: supported,
   StopGracePeriod: supported,
   Healthcheck: supported,
   Secrets: supported,
   CapabilityAdd: supported,
   CapabilityDrop: supported,
-  PullOptions: supported, // There is no image to pull.
+  PullOptions: supported, // Pull options are harmless, because a process task has no image to pull.
   Configs: ({ Configs: configs = [] }) =>
     configs.some(({ File }) => File === undefined) ? ["configs without a target file"] : [],
   Ulimits: ({ Ulimits: limits = [] }) =>
@@ -75,7 +79,10 @@ export function isProcessUlimit({ Name }: { readonly Name: string }): boolean {
   return ULIMITS.has(Name);
 }
 
-/** Lists the options of a process task that only a container can honor. Empty for a container. */
+/**
+ * Lists the options of a process task that are supported only for containers. Returns an empty list
+ * for a container task.
+ */
 export function getUnsupportedProcessOptions(task: TaskSpec): readonly string[] {
   const containers = listContainers(task);
   const processes = containers.filter(({ Image = "" }) => isProcessImage(Image));

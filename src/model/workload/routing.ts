@@ -17,7 +17,10 @@ export interface EndpointRow extends ObjectRow {
 export interface ServiceEndpointSpec extends Annotations {
   /** Selects the tasks in `Namespace` that have all of these labels. If absent, selects none. */
   readonly Selector?: Labels;
-  /** The virtual IP. If absent, DNS returns the task addresses and resolves each instance name. */
+  /**
+   * The endpoint's virtual IP. If absent, the endpoint's DNS name resolves to the task addresses,
+   * and each instance also gets its own DNS name.
+   */
   readonly Address?: string;
   /** Makes the DNS name an alias (CNAME) for this host name. */
   readonly ExternalName?: string;

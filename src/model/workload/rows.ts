@@ -43,13 +43,16 @@ export interface ClusterRow extends Row {
   readonly dataPathPort: number;
   /** The base64 key that unlocks managers, or empty if autolock is disabled. */
   readonly unlockKey: string;
-  /** Removal times by agent ID. These agents must join with a token to become nodes again. */
+  /**
+   * Maps the ID of each removed agent to the time of its removal. A removed agent needs a join
+   * token to become a node again.
+   */
   readonly removedAgents?: Readonly<Record<string, number>>;
   /** Volume locations of removed services, newest first. */
   readonly retainedBindings?: readonly RetainedVolumeBindings[];
   /**
-   * If true, cluster administration requires an ACL token, or root or the agent's user on a
-   * manager.
+   * If true, only two kinds of caller may administer the cluster: those with an ACL token, and
+   * those that run on a manager as root or as the agent's user.
    */
   readonly restricted?: boolean;
   /** Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token. */
@@ -126,11 +129,14 @@ export type Capability =
   | "task-options";
 
 export interface MissingCapability {
-  /** The cause and, if known, the fix. Shown to users; keep it stable, as each change is stored. */
+  /**
+   * The cause and, if known, the fix, as shown to users. Keep the text stable, because every change
+   * causes a write to the store.
+   */
   readonly reason: string;
   /**
-   * Exceptions that the node does support: the accepted `--user` values for `process-user`, and any
-   * of `cpu`, `memory` and `pids` for `process-limits`.
+   * The parts of the capability that the node supports anyway. For `process-user`, these are the
+   * accepted `--user` values. For `process-limits`, they are any of `cpu`, `memory` and `pids`.
    */
   readonly except?: readonly string[];
 }
@@ -162,13 +168,14 @@ export interface NodeDescription {
   /** Not part of Docker's API. Absent if the node lacks nothing, or its agent is older. */
   readonly MissingCapabilities?: MissingCapabilities;
   /**
-   * Not part of Docker's API. Set while the node's engine is unusable: `recent` while it may be
-   * restarting, then `lost`, which means that the state of its containers is unknown.
+   * Set while the node's Docker Engine is unusable. The value is `recent` while the engine may just
+   * be restarting. It then becomes `lost`, which means that the state of the node's containers is
+   * unknown. This field is not part of Docker's API.
    */
   readonly EngineOutage?: "recent" | "lost";
   /**
-   * Not part of Docker's API. Tells which task options the agent applies. Absent for agents that
-   * know only those of Engine API 1.41, and would ignore the others.
+   * Indicates which task options the agent supports. Absent for older agents, which support only
+   * the options of Engine API 1.41 and ignore newer ones. This field is not part of Docker's API.
    */
   readonly FeatureLevel?: number;
 }
@@ -255,7 +262,7 @@ export interface JobRun {
    * starting a new run.
    */
   readonly completions?: number;
-  /** When the run exceeded `MaxFailures`. It starts no more tasks. */
+  /** The time at which the run exceeded `MaxFailures`. After that, the run starts no more tasks. */
   readonly failedAt?: number;
 }
 
@@ -345,7 +352,8 @@ export interface TaskRestarts {
    */
   readonly earlyAt?: number;
   /**
-   * Number of consecutive tasks that exited shortly after starting. Absent if the last one did not.
+   * Number of consecutive tasks that exited shortly after starting. Absent if the most recent task
+   * ran for longer.
    */
   readonly inRow?: number;
 }
@@ -365,9 +373,15 @@ export interface TaskStatus {
   readonly ready?: boolean;
   /** When `ready` last changed. Set by the leader. */
   readonly readyChangedAt?: number;
-  /** In the order of `listContainers`. Absent for a task that is a single Swarm container. */
+  /**
+   * The status of each container, in the order that `listContainers` returns. Absent for a plain
+   * Swarm task with a single container.
+   */
   readonly containers?: readonly ContainerStatus[];
-  /** The task's own IP address. Set only with `containers`, and not if it uses the node's. */
+  /**
+   * The task's own IP address. Set only if `containers` is set and the task does not use the node's
+   * address.
+   */
   readonly address?: string;
   /** Set if the task ended because it exceeded its memory limit. */
   readonly outOfMemory?: boolean;
@@ -434,7 +448,10 @@ export interface AttachedContainer {
    * container's name.
    */
   readonly names?: readonly string[];
-  /** Marks the node's own address, from which its agent forwards connections to tasks. */
+  /**
+   * True if this address belongs to the node itself and not to a container. The node's agent uses
+   * it as the source address when it forwards connections to tasks.
+   */
   readonly isNode?: boolean;
 }
 export interface NetworkSpec extends Ownership {

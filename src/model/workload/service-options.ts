@@ -2,7 +2,10 @@ import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
 import type { Labels } from "./spec.ts";
 
-/** The label of each service option. Docker's API has no fields for them, so labels carry them. */
+/**
+ * Maps each service option to the label that sets it. The options use labels because Docker's API
+ * has no fields for them.
+ */
 export const SERVICE_OPTION_LABELS = {
   placement: "kvorum.placement",
   rebalance: "kvorum.rebalance",
@@ -79,7 +82,10 @@ const PARSERS: {
 };
 
 const OPTIONS = Object.keys(SERVICE_OPTION_LABELS) as readonly Option[];
-/** The planner and the proxy read options in their hot paths, and stored labels never change. */
+/**
+ * Caches parsed options, because the planner and the proxy read them on hot paths. Stored labels
+ * are immutable, so entries never become stale.
+ */
 const cache = new WeakMap<Labels, ServiceOptions>();
 
 /** Returns the options that a service's labels set. */

@@ -56,7 +56,10 @@ export interface ServiceMode {
   readonly ReplicatedJob?: {
     readonly MaxConcurrent?: number;
     readonly TotalCompletions?: number;
-    /** Ends the run after more than this many failed tasks and restarts in place, in total. */
+    /**
+     * Maximum number of failures in a job run, counting both failed tasks and container restarts.
+     * The run ends when it exceeds this limit.
+     */
     readonly MaxFailures?: number;
   };
   readonly GlobalJob?: Readonly<Record<string, never>>;
@@ -215,9 +218,9 @@ export interface Placement {
   readonly Platforms?: readonly Platform[];
   /** The node's labels, including the well-known ones, must match at least one selector. */
   readonly NodeSelectors?: readonly LabelSelector[];
-  /** Avoids or seeks nodes that run matching tasks of the same namespace. */
+  /** Rules that place the task near, or away from, matching tasks in the same namespace. */
   readonly Affinities?: readonly TaskAffinity[];
-  /** Also schedules on paused nodes, as node agents require. */
+  /** If true, tasks may also be scheduled on paused nodes. Per-node daemons need this. */
   readonly AllowPaused?: boolean;
 }
 export interface TaskAffinity {
@@ -249,17 +252,24 @@ export interface UpdateConfig {
   readonly MaxFailureRatio: number;
   readonly Order: "stop-first" | "start-first";
   /**
-   * Replaces `Parallelism`, `Order` and `FailureAction`: the update proceeds as far as these limits
-   * allow, counts only ready tasks as available, and never gives up.
+   * If set, the update ignores `Parallelism`, `Order` and `FailureAction`, and replaces tasks as
+   * fast as these limits allow. Only ready tasks count as available, and failures never end the
+   * update.
    */
   readonly Budget?: { readonly MaxSurge: number; readonly MaxUnavailable: number };
   /** Stops all old tasks before it creates any new one. */
   readonly Recreate?: boolean;
   /** How long a task must be ready before it counts as available. */
   readonly MinReady?: number;
-  /** Slots whose ordinal is below this number keep their version, also if a task is replaced. */
+  /**
+   * Slots with an ordinal below this number stay on their current version, even when their task is
+   * replaced.
+   */
   readonly Partition?: number;
-  /** Stops no task. A slot gets the new version when its task ends or is evicted. */
+  /**
+   * If true, the update does not stop any task. A slot gets the new version only when its task ends
+   * or is evicted.
+   */
   readonly Manual?: boolean;
 }
 

@@ -19,7 +19,10 @@ import type { TaskLogOptions } from "./logs.ts";
 
 /** Maximum size of the frames in one `Stream.Send` call, as measured by `getFrameSize`. */
 export const MAX_STREAM_SEND_BYTES = 256 * 1024;
-/** Approximate memory of a frame besides its data, so that empty frames count too. */
+/**
+ * Approximate memory overhead of a frame, excluding its data. It makes empty frames count toward
+ * size limits.
+ */
 const FRAME_OVERHEAD_BYTES = 128;
 
 export interface ExecAction {
@@ -149,13 +152,17 @@ export const streamRequestSchema = record<StreamRequest>({
 });
 
 /**
- * The leader relays each stream between a client and a node. Each of them gets a secret key to its
- * end, which authorizes all further calls. The calls that wait return after a few seconds.
+ * RPC methods for streams, which the leader relays between a client and a node. The client and the
+ * node each receive a secret key that authorizes all further calls for their end of the stream.
+ * Blocking calls time out after a few seconds.
  */
 export const STREAM_METHODS = {
   /** Returns the client's key once the task's node has accepted the stream. */
   "Stream.Open": defineWriteMethod({ request: streamRequestSchema }, returns<string>()),
-  /** Waits for streams to a node's tasks. A stream is offered again until its key is used. */
+  /**
+   * Waits for new streams to a node's tasks. The leader keeps offering a stream until the node uses
+   * the stream's key.
+   */
   "Stream.Accept": defineWriteMethod({ nodeId: text }, returns<readonly StreamOffer[]>()),
   /** Waits for buffer space and queues frames for the other end. */
   "Stream.Send": defineWriteMethod(
@@ -164,7 +171,10 @@ export const STREAM_METHODS = {
   ),
   /** Waits for frames from the other end. */
   "Stream.Receive": defineWriteMethod({ key: text }, returns<ReceivedFrames>()),
-  /** Keeps an end open and waits for the other end to close. Returns false after that. */
+  /**
+   * Keeps the caller's end of the stream open while waiting for the other end to close. Returns
+   * false once the other end has closed.
+   */
   "Stream.KeepAlive": defineWriteMethod({ key: text }, returns<boolean>()),
   /** Closes an end. A client still receives the frames that the node sent before closing. */
   "Stream.Close": defineWriteMethod({ key: text }, returns<void>()),

@@ -19,12 +19,15 @@ export interface TrafficService {
 }
 
 /**
- * The details of an endpoint. In its tasks, `name` is the instance name, `host` is the address that
- * the task listens on, and `ports` maps each port of the endpoint (`TargetPort`) to the port at that
- * address (`PublishedPort`).
+ * The routing details of an endpoint. For each of the endpoint's tasks, `name` is the instance name
+ * and `host` is the address that the task listens on. The task's `ports` map each endpoint port
+ * (`TargetPort`) to the port that the task listens on (`PublishedPort`).
  */
 export interface TrafficEndpoint {
-  /** Of several endpoints that publish the same port, the oldest one gets it. */
+  /**
+   * If several endpoints publish the same port, the endpoint with the lowest `createIndex` gets the
+   * port.
+   */
   readonly createIndex: number;
   /** The network of the virtual IP, or empty if it does not exist. */
   readonly networkId: string;
@@ -40,7 +43,10 @@ export interface TrafficEndpoint {
   readonly isSticky: boolean;
 }
 
-/** The configuration of the ingress proxy. Earlier entries take precedence over equal ones. */
+/**
+ * The configuration of the ingress proxy. If two entries match equally well, the earlier one takes
+ * precedence.
+ */
 export interface TrafficIngress {
   readonly routes: readonly TrafficRoute[];
   readonly certificates: readonly TrafficCertificate[];

@@ -18,7 +18,7 @@ import type { Transaction } from "./transaction.ts";
 export type DataKind = "secret" | "config";
 
 const MAX_BYTES = { secret: MAX_SECRET_BYTES, config: MAX_CONFIG_BYTES };
-/** An entry's key becomes a file name. */
+/** Matches a valid entry key. Keys are used as file names, so they must be safe in a path. */
 const ENTRY_KEY = /^(?!\.\.?$)[\w.-]{1,253}$/;
 
 /** Validates a secret or config on its own. */

@@ -26,7 +26,8 @@ export function grantsHostPrivileges(
       return usesHost(states.view, change.put.spec);
     case "volumes":
       return change.put.removing !== true && exposesHostPath(change.put.spec.Driver);
-    // A manager holds the CA key and can schedule any task.
+    // Promoting a node grants host privileges, because a manager holds the CA key and can schedule
+    // any task.
     case "nodes":
       return (
         change.put.spec.Role === "manager" && base.nodes.get(change.put.id)?.spec.Role !== "manager"
@@ -87,7 +88,10 @@ function mountsHostPath({ Type = "bind", VolumeOptions }: Mount): boolean {
   );
 }
 
-/** Checks the volume with this name and its per-slot variants. */
+/**
+ * Reports whether the named volume, or any per-slot volume derived from that name, exposes a host
+ * path.
+ */
 function hasHostVolume({ volumes }: SwarmView, name: string): boolean {
   const wanted = name.toLowerCase();
   return [...volumes.entries()].some(
@@ -97,7 +101,7 @@ function hasHostVolume({ volumes }: SwarmView, name: string): boolean {
   );
 }
 
-/** A volume's `device` option can name any host directory. */
+/** Reports whether a volume driver has the `device` option, which can mount any host directory. */
 function exposesHostPath(driver: VolumeSpec["Driver"]): boolean {
   return Object.keys(driver?.Options ?? {}).some((name) => name.toLowerCase() === "device");
 }

@@ -27,7 +27,10 @@ export function isSameOwner(a: Owner | undefined, b: Owner | undefined): boolean
   return a?.FrontEnd === b?.FrontEnd && a?.Kind === b?.Kind && a?.Name === b?.Name;
 }
 
-/** Returns the spec with the namespace and owner of the first source that has them. */
+/**
+ * Returns a copy of the spec with its namespace and owner set. Each value comes from the first of
+ * `sources` that defines it.
+ */
 export function withOwnership<Spec extends Ownership>(
   spec: Spec,
   ...sources: readonly (Ownership | undefined)[]

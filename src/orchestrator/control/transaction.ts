@@ -19,7 +19,10 @@ export class Transaction {
   readonly base: SwarmView;
   /** The changes by table and ID. A later change to a row replaces an earlier one. */
   readonly #changes = new Map<string, SwarmChange>();
-  /** The IDs of changed rows by table and lowercase name, or `undefined` for a removed row. */
+  /**
+   * Maps the table and lowercase name of each changed row to its ID. The value is `undefined` if
+   * the row was removed.
+   */
   readonly #names = new Map<string, string | undefined>();
   readonly #trees = new Map<SwarmTable, CowTree<Row>>();
   /** Changes that `#view` does not reflect yet. Most requests never read their own writes. */
@@ -41,7 +44,10 @@ export class Transaction {
     };
   }
 
-  /** The state with this transaction's changes, except those to tasks and resources. */
+  /**
+   * The state including this transaction's changes. Changes to tasks and Kubernetes resources are
+   * not reflected.
+   */
   get view(): SwarmView {
     for (const change of this.#unapplied.splice(0)) this.#applyToView(change);
     return this.#view;

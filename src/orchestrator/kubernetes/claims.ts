@@ -55,7 +55,7 @@ function isRetained({ spec }: VolumeRow): boolean {
   return spec.Labels[RETAIN_LABEL] === "true";
 }
 
-/** Lets a deleted claim go once no pod uses it. */
+/** Removes the protection finalizer from a deleted claim once no pod uses the claim. */
 function releaseClaim(pass: Pass, claim: PersistentVolumeClaim): void {
   const isUsed = pass
     .list("Pod")
@@ -158,7 +158,8 @@ function buildVolumeRow(
   volume: PersistentVolume,
 ): Pick<VolumeRow, "spec" | "binding"> {
   const device = getHostPath(volume);
-  // Removing the volume of a host directory leaves the directory alone.
+  // A host path volume needs no retain label, because removing the volume does not delete the host
+  // directory.
   const retains = device === undefined && volume.spec.persistentVolumeReclaimPolicy === "Retain";
   const spec = {
     Name: qualifyName(pass.namespace, claim.metadata.name),

@@ -10,7 +10,7 @@ import { reconcileNamespace } from "./namespaces.ts";
 import { diffRows, OwnedRowIndex } from "./owned-rows.ts";
 import { Pass } from "./pass.ts";
 
-/** The name under which the pass over cluster-scoped objects is queued. */
+/** The queue key for reconciling cluster-scoped objects, which have no namespace. */
 const CLUSTER_SCOPE = "";
 
 /** Reconciles the namespaces whose objects or rows have changed, one at a time. */
@@ -45,7 +45,8 @@ export class KubernetesController {
     const { clock, random } = platform;
     const startedAt = clock.now();
     const pass = new Pass({ view, namespace, now: clock.wall(), random, owned: this.#owned });
-    // Deleting the entry moves the namespace to the end of the queue, so that none is starved.
+    // Delete the entry so that the namespace is requeued at the end. This prevents one namespace
+    // from starving other namespaces.
     this.#queue.delete(namespace);
     try {
       if (namespace === CLUSTER_SCOPE) reconcileCluster(pass);
@@ -62,7 +63,8 @@ export class KubernetesController {
       if (elapsedMs >= 1) await pause(clock, elapsedMs, signal);
     } catch (error) {
       if (signal.aborted) return;
-      // One object that a controller cannot handle must not stop every server in turn.
+      // Log the error and retry. Otherwise one object that a controller cannot handle would crash
+      // each server that becomes leader.
       logger.warn("Failed to reconcile Kubernetes objects; retrying", {
         namespace,
         error: getErrorMessage(error),
@@ -97,7 +99,10 @@ export class KubernetesController {
   }
 }
 
-/** Reports whether an object offers storage or claims node ports, which all namespaces share. */
+/**
+ * Reports whether an object affects all namespaces, because it provides storage or uses ports on
+ * the nodes.
+ */
 function isSharedResource(row: ResourceRow | undefined): boolean {
   const object = row?.object;
   if (object?.kind === "Service") return object.spec.type === "LoadBalancer";

@@ -3,7 +3,10 @@ import type { ConfigMap, Secret, StringMap } from "../../model/kubernetes/index.
 import { qualifyName, toOwner } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 
-/** Helm stores its releases in large secrets that no pod reads. */
+/**
+ * The type of the secrets in which Helm stores releases. These secrets are large, and pods never
+ * read them.
+ */
 const HELM_RELEASE_TYPE = "helm.sh/release.v1";
 
 /** Copies ConfigMaps and Secrets to the configs and secrets that nodes deliver to tasks. */

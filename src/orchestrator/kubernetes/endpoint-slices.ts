@@ -17,7 +17,10 @@ interface Backend {
   readonly location: { readonly nodeName: string; readonly targetRef: ObjectReference };
 }
 
-/** Lists a Service's pods in an EndpointSlice and in Endpoints. Routing does not read either. */
+/**
+ * Publishes a Service's pods in an EndpointSlice and an Endpoints object. These objects are
+ * informational and are not used for routing.
+ */
 export function syncEndpointObjects(pass: Pass, service: Service): void {
   const { metadata, spec } = service;
   if (spec.selector === undefined || spec.type === "ExternalName" || isTerminating(service)) return;

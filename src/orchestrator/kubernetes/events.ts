@@ -9,7 +9,10 @@ export interface EventReport {
   readonly message: string;
 }
 
-/** Leaves room for the suffix within the 253 characters of a name. */
+/**
+ * Maximum length of an event name's prefix. It leaves room for a suffix within the 253-character
+ * name limit.
+ */
 const MAX_PREFIX_LENGTH = 240;
 
 /** Records an occurrence. Repeats increment the count of the existing event. */

@@ -25,7 +25,8 @@ export function reconcileJob(pass: Pass, job: Job): void {
   const { metadata, spec } = job;
   const { template, parallelism = 1, backoffLimit = DEFAULT_BACKOFF_LIMIT } = spec;
   const service = findService(pass, job);
-  // Changing the number of completions would start the service's run again.
+  // Keep the service's existing number of completions, because changing it would restart the job
+  // run.
   const completions =
     service?.spec.Mode.ReplicatedJob?.TotalCompletions ??
     spec.completions ??

@@ -8,7 +8,7 @@ export const EVENT_TTL_MS = 3_600_000;
 export const MAX_EVENTS_PER_NAMESPACE = 1000;
 /** Maximum number of node addresses in the status of a load balancer or ingress. */
 export const MAX_LOAD_BALANCER_ADDRESSES = 10;
-/** Maximum number of addresses that an EndpointSlice lists. Routing is not limited by it. */
+/** Maximum number of addresses in an EndpointSlice. This limit does not affect routing. */
 export const MAX_LISTED_ENDPOINTS = 1000;
 /** A CronJob starts only its latest missed run, and looks for it at most this far back. */
 export const MAX_CRON_LOOKBACK_MS = 366 * 86_400_000;

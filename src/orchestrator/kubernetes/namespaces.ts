@@ -39,7 +39,8 @@ function reconcileWorkloads(pass: Pass): void {
     pass.list(kind).filter((object) => !isTerminating(object));
   for (const deployment of listActive("Deployment")) reconcileDeployment(pass, deployment);
   for (const set of [...listActive("ReplicaSet"), ...listActive("ReplicationController")]) {
-    // A Deployment runs the pods of all its ReplicaSets as one service.
+    // Skip ReplicaSets that belong to a Deployment, because the Deployment runs all of their pods
+    // as one service.
     if (findController(set)?.kind !== "Deployment") reconcileReplicaSet(pass, set);
   }
   for (const set of listActive("StatefulSet")) reconcileStatefulSet(pass, set);

@@ -26,7 +26,10 @@ import {
 } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 
-/** A digest of the node spec that the object was built from, which shows who changed it since. */
+/**
+ * The annotation that holds a digest of the node spec from which the Node object was built. It
+ * shows whether a later difference comes from the spec or from an edit of the object.
+ */
 const SPEC_HASH_ANNOTATION = "kvorum.io/spec-hash";
 const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";
 const ID_SUFFIX_LENGTH = 6;
@@ -52,7 +55,10 @@ export function getNodeNames({ nodes }: SwarmView): ReadonlyMap<string, string> 
   return names;
 }
 
-/** Returns the status of a load balancer or ingress: every node serves it. */
+/**
+ * Returns the status of a load balancer or ingress. The status lists node addresses, because every
+ * node serves the traffic.
+ */
 export function buildLoadBalancerStatus({ nodes }: SwarmView): LoadBalancerStatus {
   const addresses = new Set<string>();
   for (const [, { status }] of nodes.entries()) {

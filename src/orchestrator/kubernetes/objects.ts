@@ -26,7 +26,10 @@ export function deriveUid(seed: string): string {
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
 }
 
-/** Returns the name of a secret, config, volume or route, which Docker clients cannot choose. */
+/**
+ * Returns the namespace-qualified name of a secret, config, volume or route. It contains a slash,
+ * so it cannot collide with a name that a Docker client chooses.
+ */
 export function qualifyName(namespace: string, name: string): string {
   return `${namespace}/${name}`;
 }

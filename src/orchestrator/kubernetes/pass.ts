@@ -83,7 +83,10 @@ export class Pass {
     );
   }
 
-  /** Returns the stored object, or the header of a new one with this name. */
+  /**
+   * Returns the stored object. If it does not exist, returns a new object that has only its kind,
+   * API version and metadata.
+   */
   getOrCreate<K extends Kind>(
     kind: K,
     name: string,
@@ -151,7 +154,10 @@ export class Pass {
     this.due = Math.min(this.due, time);
   }
 
-  /** Returns the staged changes. Pods come first, so that no status counts a pod before it exists. */
+  /**
+   * Returns the staged changes. Pod changes come first, so that a workload's status never counts a
+   * pod that has not been written yet.
+   */
   listChanges(): readonly SwarmChange[] {
     const pods: SwarmChange[] = [];
     const others: SwarmChange[] = [];

@@ -3,7 +3,10 @@ import { getOwn, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/ind
 import { deriveUid } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 
-/** Returns the task behind a pod. Users can edit the annotation, so the names must match too. */
+/**
+ * Returns the task that runs a pod. Users can edit the pod's task ID annotation, so the task's
+ * namespace and instance name must also match the pod.
+ */
 export function findPodTask({ view, namespace }: Pass, { metadata }: Pod): TaskRow | undefined {
   const task = view.tasks.get(getOwn(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
   const matches = task?.spec.Namespace === namespace && getInstanceName(task) === metadata.name;

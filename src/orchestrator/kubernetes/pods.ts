@@ -141,14 +141,17 @@ function reconcileDerivedPod(pass: Pass, stored: Pod): void {
 
 function stopTask(pass: Pass, pod: Pod, task: TaskRow): void {
   const seen = task.modifyIndex;
-  // Forcing the deletion asserts that the unreachable node no longer runs the pod.
+  // By forcing the deletion, the user asserts that the pod no longer runs on the unreachable node.
   if (isForced(pod) && isOnLostNode(task, pass.view.nodes.get(task.nodeId)))
     pass.write({ table: "tasks", seen, delete: task.id });
   else if (isLive(task) || isFinishedJobTask(task))
     pass.write({ table: "tasks", seen, put: omitStoreMetadata(evictTask(task, pass.now)) });
 }
 
-/** Removes a terminating pod once the store shows that its task has been told to stop and did. */
+/**
+ * Removes a terminating pod once the store shows that its task was requested to stop and has
+ * stopped.
+ */
 function removeIfStopped(pass: Pass, pod: Pod, task: TaskRow | undefined): void {
   if (task !== undefined && (isLive(task) || isFinishedJobTask(task))) return;
   const isStopped = task === undefined || hasEnded(task) || task.nodeId === "" || isForced(pod);
@@ -159,14 +162,18 @@ function isForced({ metadata, spec }: Pod): boolean {
   return metadata.deletionGracePeriodSeconds === 0 && spec.terminationGracePeriodSeconds > 0;
 }
 
-/** Runs a pod without a controller as a service with one task that is never replaced. */
+/**
+ * Runs a standalone pod, which has no controller, as a service with a single task. The task is
+ * never replaced.
+ */
 function reconcileStandalonePod(pass: Pass, pod: Pod): void {
   if (isTerminating(pod)) {
     if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, findPodTask(pass, pod));
     return;
   }
   if (isPodFinished(pod)) return;
-  // The images are the only part of a pod that can change and that requires new containers.
+  // Derive the revision from the images, because they are the only mutable pod fields that require
+  // new containers.
   const revision = hashValue(listContainers(pod.spec).map(({ image }) => image));
   const tasks = syncService(pass, {
     object: pod,

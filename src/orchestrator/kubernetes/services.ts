@@ -69,7 +69,10 @@ function translatePort(pass: Pass, service: Service, port: ServicePort): Endpoin
   };
 }
 
-/** Describes what has precedence over a load balancer for a port on the nodes, if anything. */
+/**
+ * Describes the component or service that already uses this port on the nodes and takes precedence
+ * over the load balancer. Returns `undefined` if there is none.
+ */
 function findPortHolder(
   { view }: Pass,
   service: Service,

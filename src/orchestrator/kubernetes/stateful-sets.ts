@@ -99,7 +99,10 @@ function withClaimsPerSlot(task: TaskSpec, { spec }: StatefulSet): TaskSpec {
   return { ...task, ...(volumes && { Volumes: volumes }) };
 }
 
-/** Creates the claims of the live pods, and applies the retention policy to the others. */
+/**
+ * Creates the volume claims of a StatefulSet's live pods, and applies the retention policy to
+ * claims that have no live pod.
+ */
 function syncClaims(pass: Pass, set: StatefulSet, live: readonly TaskRow[]): void {
   const { metadata, spec } = set;
   const { whenDeleted, whenScaled } = spec.persistentVolumeClaimRetentionPolicy;

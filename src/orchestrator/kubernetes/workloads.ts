@@ -82,7 +82,10 @@ function hasOrphanedPods(pass: Pass, { id }: ServiceRow): boolean {
     );
 }
 
-/** Finds the service of a StatefulSet or similar that was deleted without its pods and recreated. */
+/**
+ * Finds the service left behind by an earlier workload with the same kind and name, such as a
+ * StatefulSet that was deleted without deleting its pods.
+ */
 function findOrphanedService(pass: Pass, { kind, metadata }: KubeObject): ServiceRow | undefined {
   if (kind === "Job" || kind === "Pod") return undefined;
   return pass
@@ -108,8 +111,8 @@ function buildServiceSpec(
     Owner: toOwner(object),
     ...service,
   };
-  // The translation depends on other objects and on the release. Repeating it for an unchanged
-  // template could replace running pods.
+  // Reuse the stored task spec if the pod template is unchanged. The translation also depends on
+  // other objects and on the Kvorum version, so translating again could replace running pods.
   if (row !== undefined && getTaskRevision(row.spec.TaskTemplate) === pod.revision) {
     const { TaskTemplate, EndpointSpec } = row.spec;
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };

@@ -53,7 +53,8 @@ export class AffinityIndex {
     const own = (spec.Placement?.Affinities ?? []).flatMap((rule) => {
       const matching = groups.filter((group) => selects(rule, group.spec));
       const counts = this.#countByLocation(matching, rule);
-      // The first of several tasks that attract each other may go anywhere.
+      // If no matching task is placed yet, a task that matches its own affinity rule may run on any
+      // node.
       const isFirst = rule.Effect === "attract" && counts.size === 0 && selects(rule, spec);
       return isFirst ? [] : [{ rule, counts }];
     });
@@ -70,7 +71,8 @@ export class AffinityIndex {
     for (const { countsByNode } of groups) {
       for (const [nodeId, count] of countsByNode) {
         const node = this.#findNode(nodeId);
-        // Tasks of a lost node must not keep their replacements out of its zone.
+        // Ignore tasks on lost nodes. Otherwise their anti-affinity would keep their replacements
+        // out of the same zone.
         if (node === undefined || node.status.state === "down") continue;
         const location = getLocation(node, rule);
         if (location !== undefined) counts.set(location, (counts.get(location) ?? 0) + count);
@@ -91,7 +93,7 @@ export function satisfiesAffinity(node: NodeRow, term: AffinityTerm): boolean {
   return !Required || countNearby(node, term) > 0 === (Effect === "attract");
 }
 
-/** Returns how much the preferences argue against a node. Lower is better. */
+/** Returns a node's penalty under the preferred affinity rules. Lower is better. */
 export function getAffinityPenalty(node: NodeRow, terms: readonly AffinityTerm[]): number {
   let penalty = 0;
   for (const term of terms)

@@ -11,14 +11,16 @@ export function getAvailableTime(draft: ServiceDraft, task: TaskRow): number | u
 }
 
 /**
- * Reports whether a wanted task has been ready for `MinReady` on a reachable node. If only time is
- * missing, schedules a plan for the moment at which it becomes available.
+ * Reports whether a task that should be running has been ready for `MinReady` on a reachable node.
+ * If the task is ready but has not been for long enough, schedules a replan for the time at which
+ * it becomes available.
  */
 export function checkAvailable(draft: ServiceDraft, task: TaskRow): boolean {
   const availableAt = getAvailableTime(draft, task);
   if (availableAt === undefined || !shouldTaskRun(task)) return false;
   if (draft.getFitness(task).kind === "lost") return false;
-  // Start times come from the node's clock, so do not compare them with ours without need.
+  // Start times come from the node's clock, which may be skewed, so compare them with the leader's
+  // clock only if there is a `MinReady` delay.
   if (availableAt === getReadySince(task) || availableAt <= draft.context.now) return true;
   draft.scheduleReplan(availableAt);
   return false;

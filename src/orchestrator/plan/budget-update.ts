@@ -12,13 +12,14 @@ import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
 
 /** The state of one slot during an update. */
 interface SlotProgress {
-  /** The newest task that the update concerns. */
+  /** The slot's newest task among those that are relevant to the update. */
   readonly newest: TaskRow;
-  /** Wanted tasks that the update must stop. */
+  /** Tasks that should still be running, but that the update must stop. */
   readonly outdated: readonly TaskRow[];
   /**
-   * `waiting`: it needs a new task. `surging`: it has both an old and a new task. `updated`: it has
-   * only a new task, or will get one. `exempt`: the update leaves it alone.
+   * In `waiting`, the slot needs a new task. In `surging`, it has both an old and a new task. In
+   * `updated`, it has only a new task or is about to get one. In `exempt`, the update skips the
+   * slot.
    */
   readonly phase: "waiting" | "surging" | "updated" | "exempt";
   readonly isAvailable: boolean;
@@ -30,8 +31,8 @@ interface RemainingBudget {
   /** How many more available slots may be stopped. */
   available: number;
   /**
-   * How many more unavailable slots may be stopped. This costs no availability now, but they may
-   * recover, so a broken version must not replace them all.
+   * How many more unavailable slots may be stopped. Stopping them does not reduce availability now,
+   * but their tasks may recover, so a broken version must not replace all of them.
    */
   unavailable: number;
 }
@@ -70,7 +71,8 @@ export function planBudgetUpdate(draft: ServiceDraft): void {
     surging.push(slot);
     budget.surge -= 1;
   }
-  // The new tasks may need the ports or resources of the old ones.
+  // Stop old tasks early if the budget allows, because the new tasks may need their ports or
+  // resources.
   for (const slot of surging) if (spend(budget, slot)) stopRemaining(draft, slot);
 }
 
@@ -85,7 +87,8 @@ function startReplacement(
   if (serving === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;
   for (const task of slot.outdated) if (!surges || task !== serving) stopOutdatedTask(draft, task);
-  // A slot with an identity that cannot start now gets its task from `planIdentitySlots` later.
+  // If a slot with a stable identity cannot start a task now, `planIdentitySlots` creates the task
+  // later.
   const isOccupied = isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest)));
   if (!isOccupied && !awaitsLowerSlot(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");
@@ -96,7 +99,10 @@ function stopRemaining(draft: ServiceDraft, { outdated }: SlotProgress): void {
   for (const task of outdated) stopOutdatedTask(draft, draft.task(task) ?? task);
 }
 
-/** Charges the budget for stopping a slot's old task. Returns `false` if it is used up. */
+/**
+ * Deducts the cost of stopping a slot's old task from the update budget. Returns `false` if the
+ * budget is exhausted.
+ */
 function spend(budget: RemainingBudget, { isAvailable }: SlotProgress): boolean {
   if ((isAvailable ? budget.available : budget.unavailable) <= 0) return false;
   if (isAvailable) budget.available -= 1;

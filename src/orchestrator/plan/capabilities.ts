@@ -86,7 +86,8 @@ function networkRequirements(
   const attached = task.networks.flatMap(({ networkId }) => networks.get(networkId) ?? []);
   const overlays = attached.filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress);
   const requirements: CapabilityRequirement[] = [];
-  // In a single-node cluster, a local bridge connects every container of the network.
+  // A single-node cluster needs no overlay support, because a local bridge connects all containers
+  // on the network.
   if (overlays.length > 0 && nodeLoads.size > 1) requirements.push({ capability: "overlay" });
   if (overlays.some(isEncryptedNetwork)) requirements.push({ capability: "encrypted-overlay" });
   return requirements;

@@ -39,7 +39,10 @@ export function findUnmetDependency(
   return undefined;
 }
 
-/** Reports whether the current version has been scheduled and not scaled away since. */
+/**
+ * Reports whether a task of the service's current version has been scheduled. Tasks that were
+ * stopped by scaling down do not count.
+ */
 function hasBegun(view: SwarmView, service: ServiceRow, slots: Iterable<Slot>): boolean {
   const isCurrent = createCurrentTest(view, service);
   for (const slot of slots) {
@@ -98,7 +101,7 @@ function countRequiredSlots(
   return condition === "completed" ? completions : Math.min(1, completions);
 }
 
-/** Reports whether a global service runs on more nodes than its current spec has reached. */
+/** Reports whether a global service still has nodes that run only tasks of an older spec. */
 function isAwaitingUpdate(view: SwarmView, service: ServiceRow, currentSlots: number): boolean {
   if (service.job !== undefined) return false;
   const nodeIds = view

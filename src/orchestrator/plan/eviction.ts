@@ -2,8 +2,9 @@ import type { TaskRow } from "../../model/index.ts";
 import { hasEnded, shouldTaskRun } from "./states.ts";
 
 /**
- * Returns a task as stopped by a user. The planner then replaces it in its slot, regardless of the
- * restart policy. A task that is already stopping is returned unchanged.
+ * Returns a copy of the task that is marked as stopped by a user. The planner then creates a
+ * replacement in the same slot, regardless of the restart policy. If the task is already stopping,
+ * it is returned unchanged.
  */
 export function evictTask(task: TaskRow, now: number): TaskRow {
   if (task.desiredState === "remove" || (!shouldTaskRun(task) && !hasEnded(task))) return task;

@@ -6,8 +6,9 @@ import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 export type FailureHistory = (nodeId: string, slot?: number) => boolean;
 
 /**
- * Finds nodes on which tasks of the current spec failed recently: repeatedly, or in a given slot
- * right after starting.
+ * Finds the nodes on which tasks of the current spec recently failed. A node counts for the whole
+ * service if tasks failed there repeatedly, and for one slot if that slot's task failed right after
+ * starting.
  */
 export function buildFailureHistory(draft: ServiceDraft): FailureHistory {
   const { now } = draft.context;

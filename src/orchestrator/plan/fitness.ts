@@ -94,7 +94,8 @@ export class FitnessChecker {
     if (node.spec.Availability === "drain") return DRAINED;
     const blocked = checkDriver(task, node);
     if (blocked !== undefined) return blocked;
-    // Node selectors matter only at placement, except that they define where a global service runs.
+    // Node selectors do not evict running tasks, except those of a global service, where the
+    // selectors define the set of nodes.
     if (task.slot === 0 && !matchesNodeSelectors(this.#service.spec.TaskTemplate.Placement, node))
       return MISPLACED;
     // Swarm never evicts tasks from a paused node.

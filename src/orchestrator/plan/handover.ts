@@ -14,9 +14,10 @@ import { getUpdateBudget, hasUpdateBudget } from "./update-config.ts";
 const PREPARED = getTaskStateRank("ready");
 
 /**
- * Hands each slot over from its older tasks to the newest. A task with desired state `running`
- * takes over once it is available. A task with desired state `ready` is prepared first and starts
- * after the old task has stopped, so nothing is stopped for a task that cannot be prepared.
+ * Replaces each slot's older tasks with its newest task. A new task with desired state `running`
+ * takes over once it is available. A new task with desired state `ready` is prepared first and
+ * starts after the old task has stopped. This way, the old task keeps running if the new one cannot
+ * be prepared.
  */
 export function planHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots())
@@ -76,15 +77,17 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
   const fitness = draft.getFitness(task).kind;
   const hasTakenOver = (): boolean =>
     fitness === "lost" ? isRunning(newest) : checkAvailable(draft, newest);
-  // Only the update may spend its budget on stopping a task early.
+  // If the service has an update budget, only the update logic may stop a task early, because it
+  // must account for the budget.
   if (hasUpdateBudget(draft.service.spec))
     return hasTakenOver() || (fitness === "moving" && status.state === "pending");
-  // Stopping the older task frees its addresses.
+  // If the new task is waiting for addresses, stop the older task to free them.
   if (status.state === "new")
     return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
   if (status.state !== "pending")
     return desiredState === "ready" ? getTaskStateRank(status.state) >= PREPARED : hasTakenOver();
-  // The new task is not scheduled yet. A down node may return before it is.
+  // The new task is not scheduled yet. Keep an older task on a down node, because the node may
+  // return first.
   if (fitness !== "good") return fitness === "moving";
   if (isHeld(draft, newest)) return false;
   const { planState } = draft;
@@ -125,7 +128,8 @@ function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
 
 function isStopFirst({ service }: ServiceDraft, task: TaskRow): boolean {
   const { spec } = service;
-  // Within a budget, only a node's agent waits for its predecessor. See also identity.ts.
+  // With an update budget, a task waits for its predecessor only in a global service without surge.
+  // See also identity.ts.
   if (hasUpdateBudget(spec)) return task.slot === 0 && getUpdateBudget(service).MaxSurge === 0;
   const config = task.reason?.by === "rollback" ? spec.RollbackConfig : spec.UpdateConfig;
   return config?.Order !== "start-first";

@@ -14,7 +14,8 @@ export function reapTasks(draft: ServiceDraft): void {
   const { now } = draft.context;
   const limit = historyLimit(draft);
   const iteration = draft.service.job?.iteration;
-  // The owner of a job reports its tasks, and `MaxFailures` counts them.
+  // Retain the tasks of the current run if the job has an owner that reports on them, or if
+  // `MaxFailures` needs to count them.
   const { Owner, Mode } = draft.service.spec;
   const keepsRun = Owner !== undefined || Mode.ReplicatedJob?.MaxFailures !== undefined;
   for (const [, slot] of draft.openSlots()) {
@@ -22,7 +23,8 @@ export function reapTasks(draft: ServiceDraft): void {
     const last = isSlotExhausted(slot)
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
-    // The limit includes a slot's active tasks, except for jobs, which have one per run.
+    // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
+    // one task per run.
     let retained =
       iteration === undefined
         ? slot.filter((task) => shouldTaskRun(task) && !hasEnded(task)).length

@@ -8,8 +8,8 @@ import type { Slot, SlotKey } from "./service-tasks.ts";
 import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
 
 /**
- * Reports whether a task holds its slot's identity. Only a report that it has ended, or the removal
- * of its node, proves that it no longer runs.
+ * Reports whether a task holds its slot's identity. A task holds it until its node reports that the
+ * task has ended, or until the node is removed.
  */
 export function holdsIdentity(draft: ServiceDraft, task: TaskRow): boolean {
   return (
@@ -20,7 +20,10 @@ export function holdsIdentity(draft: ServiceDraft, task: TaskRow): boolean {
   );
 }
 
-/** Reports whether a slot must get no new task, because another one holds its identity. */
+/**
+ * Reports whether an existing task still holds the slot's identity, in which case no new task may
+ * be created in the slot.
+ */
 export function isSlotOccupied(draft: ServiceDraft, slot: Slot): boolean {
   return slot.some((task) => holdsIdentity(draft, task));
 }

@@ -32,7 +32,7 @@ export const LOST_SHUTDOWN_DELAY_MS = 500;
 export const BUSY_RECOVERY_THRESHOLD = 100;
 export const MAX_LOST_SHUTDOWN_DELAY_MS = 10_000;
 /**
- * How long a replacement task waits for its predecessor to stop if that task never started and its
+ * How long a replacement task waits for the old task to stop, if the old task never started and its
  * node is ready.
  */
 export const UNSTARTED_STOP_WAIT_MS = 10_000;
@@ -54,7 +54,10 @@ export const NODE_FAILURE_WINDOW_MS = 300_000;
  * in the next plan.
  */
 export const MAX_NEW_TASKS = 500;
-/** Maximum tasks per plan for which every node is evaluated again, as affinity rules require. */
+/**
+ * Maximum number of tasks per plan that are placed one at a time. Affinity rules require this, and
+ * each such placement evaluates every node.
+ */
 export const MAX_SINGLE_PLACEMENTS = 50;
 /**
  * Time after which the tasks of a down node are orphaned and their resources released. Matches

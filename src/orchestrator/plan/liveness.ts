@@ -16,9 +16,9 @@ export function hasStarted({ status }: TaskRow): boolean {
  * Returns the Unix time in milliseconds until which a task must be assumed to be running. Returns 0
  * if the task cannot be running, and normally infinity otherwise.
  *
- * The result is finite for a task on a ready node that was told to stop before it started. A ready
- * node reports starts promptly, so after a timeout the task is assumed never to start, even if a
- * broken engine prevents its cleanup.
+ * The result is finite if the task was stopped before it started and its node is ready. A ready
+ * node reports starts promptly, so after a timeout the planner assumes that the task will never
+ * start, even if a broken Docker Engine prevents its cleanup.
  */
 export function getAssumedRunningUntil(task: TaskRow, node: NodeRow | undefined): number {
   if (!isPlaced(task) || hasEnded(task)) return 0;

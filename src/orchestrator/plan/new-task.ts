@@ -67,14 +67,15 @@ export function addTask(
   return task;
 }
 
-/** Reports whether the successor of a task gets the same version. */
+/** Reports whether a task's replacement must use the same spec version as the task. */
 export function keepsVersion(draft: ServiceDraft, task: TaskRow): boolean {
   return draft.isCurrent(task) || findRetainedVersion(draft, task) !== undefined;
 }
 
 /**
- * Returns the outdated task whose spec a slot must keep, because the slot is below the partition or
- * the current spec still waits for a dependency.
+ * Returns the outdated task whose spec the slot must keep using, if any. A slot keeps its old spec
+ * if its ordinal is below the update's `Partition`, or if the current spec is still waiting for a
+ * dependency.
  */
 function findRetainedVersion(
   draft: ServiceDraft,
@@ -86,7 +87,8 @@ function findRetainedVersion(
   const slot = draft.slot(getSlotKey(position));
   const previous = isPartitioned ? (slot[0] ?? draft.slot(1)[0]) : slot.find(isPlaced);
   if (previous === undefined || draft.isCurrent(previous)) return undefined;
-  // A slot that was scaled away or suspended serves nothing, so it waits for the new version.
+  // A slot that was scaled down or suspended is not serving traffic, so it can wait for the new
+  // version instead of restarting the old one.
   return isPartitioned || previous.reason?.kind !== "stopped" || previous.reason.by !== "scale"
     ? previous
     : undefined;

@@ -165,7 +165,8 @@ export class NodeLoads {
 }
 
 /**
- * Returns whether two rows of a task use the same resources. A task's spec and ports are immutable.
+ * Returns whether two versions of a task's row use the same resources. The spec and ports need no
+ * comparison, because they are immutable.
  */
 function hasSameUsage(before: TaskRow, after: TaskRow): boolean {
   return (

@@ -16,7 +16,10 @@ const STATUSES: Readonly<
   },
 };
 
-/** Earlier versions stored only these messages. The keys are part of the data format. */
+/**
+ * Maps legacy status messages to codes, because earlier versions stored only the message. The keys
+ * are part of the data format.
+ */
 const LEGACY_MESSAGES: ReadonlyMap<string, NodeStatusCode> = new Map([
   ["the node has left the cluster", "left"],
   ["the node leaves the cluster as soon as its tasks run elsewhere", "leaving"],
@@ -29,7 +32,8 @@ export function buildNodeStatus(code: NodeStatusCode, address: string): Status {
 
 /** Returns the code of a node status, including one that an earlier version wrote. */
 export function getNodeStatusCode({ state, code, message }: Status): NodeStatusCode | undefined {
-  // A leader of an earlier version can change the state and leave an outdated code behind.
+  // Use the code only if it matches the state. A leader that runs an earlier version can change the
+  // state without updating the code.
   if (code !== undefined && STATUSES[code].state === state) return code;
   return LEGACY_MESSAGES.get(message);
 }

@@ -106,7 +106,8 @@ export class NodePlanner {
     this.#absences.set(node.id, absence);
     if (isAlive && absence.isConfirmed) return undefined;
     absence.isConfirmed ||= !isAlive;
-    // Agents of earlier versions do not announce a stop, but workers leave the gossip pool.
+    // Treat leaving the gossip pool as a planned stop. Older agents do not announce a stop, but
+    // older workers do leave the pool.
     absence.isPlanned ||= isStopped || agent?.status === "leaving" || agent?.status === "left";
     const until = absence.since + getAbsenceTimeoutMs(node, absence, view);
     if (until <= now) return undefined;
@@ -137,7 +138,7 @@ function restartGraceMs(spec: SwarmSpec | undefined): number {
   try {
     return parseDurationMs(text.trim());
   } catch (error) {
-    // Earlier versions stored the label without validating it.
+    // Fall back to the default, because earlier versions stored the label without validating it.
     if (error instanceof DurationError) return DEFAULT_RESTART_GRACE_MS;
     throw error;
   }
@@ -169,6 +170,7 @@ function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["sta
     return { state: "disconnected", message: "the node is leaving the cluster", address };
   // Keep the `leaving` status until the agent has left, or restarts and is admitted again.
   if (getNodeStatusCode(status) === "leaving") return buildNodeStatus("leaving", address);
-  // The scheduler needs a description to know what fits on the node.
+  // A node is not ready until it has a description, which the scheduler needs to decide which tasks
+  // fit.
   return { state: description === undefined ? "unknown" : "ready", message: "", address };
 }

@@ -52,7 +52,10 @@ export function placeTasks(draft: ServiceDraft): void {
   }
 }
 
-/** Reports whether placing a task changes which nodes suit the other tasks of its service. */
+/**
+ * Reports whether placing one task can change which nodes are eligible for the service's other
+ * tasks.
+ */
 function affectsNextPlacement({ spec }: TaskRow): boolean {
   return spec.Placement?.Affinities !== undefined || hasPersistentVolumes(spec);
 }
@@ -63,7 +66,8 @@ function placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): void {
     if (placed === MAX_SINGLE_PLACEMENTS) return draft.scheduleReplan(draft.context.now);
     placeGroup(draft, [task]);
     if (!isUnplaced(draft.task(task) ?? task)) placed += 1;
-    // Without volumes or a node of their own, the remaining tasks fail for the same reason.
+    // If the remaining tasks are not tied to specific nodes or volumes, they will fail for the same
+    // reason, so handle them as a group.
     else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
       return placeGroup(draft, group.slice(position + 1));
   }
@@ -73,7 +77,10 @@ function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
   return draft.unmetDependency !== undefined && draft.isCurrent(task);
 }
 
-/** Reports whether a pending task waits for something that stopping another task cannot provide. */
+/**
+ * Reports whether a pending task is blocked by a dependency or by its volumes. Stopping another
+ * task would not unblock it.
+ */
 export function isHeld(draft: ServiceDraft, task: TaskRow): boolean {
   return awaitsDependency(draft, task) || "error" in findRequiredNode(draft, task);
 }

@@ -46,7 +46,10 @@ export class Planner {
   readonly #queue = new PlanQueue();
   /** Services with unschedulable tasks. */
   readonly #waiting = new Set<string>();
-  /** The subset of `#waiting` with affinity rules, which the placement of any task may satisfy. */
+  /**
+   * The services in `#waiting` that have affinity rules. Placing any task may make them
+   * schedulable.
+   */
   readonly #awaitingNeighbor = new Set<string>();
   /** Services with an unmet dependency. */
   readonly #dependents = new Set<string>();
@@ -127,7 +130,8 @@ export class Planner {
       view.services,
     )) {
       this.#queue.add(key);
-      // Dependencies refer to names, which a new, renamed or removed service changes.
+      // Replan services that have dependencies. Dependencies refer to services by name, so
+      // creating, renaming or removing a service can affect them.
       for (const id of this.#dependents) this.#queue.add(id);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
@@ -144,14 +148,15 @@ export class Planner {
     )) {
       this.#planState.putTask(key, after);
       this.#indexTask(old, after);
-      // Only plans create tasks, so that needs no replan. However, a new leader may find tasks of a
-      // deleted service.
+      // A new task normally needs no replan, because the planner created it. However, a new leader
+      // may find tasks that belong to a deleted service.
       if (before === undefined && after !== undefined) this.#queue.add(after.serviceId);
       else if (old !== undefined && after !== undefined && this.#requiresReplan(old, after))
         this.#queue.add(after.serviceId);
       if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after))) {
         for (const id of this.#waiting) this.#queue.add(id);
-        // A user may delete a task that cannot be stopped.
+        // Replan the service, because a user may have force-deleted a task that could not be
+        // stopped.
         if (after === undefined && isPlaced(old)) this.#queue.add(old.serviceId);
       }
       if (after !== undefined) {
@@ -337,7 +342,10 @@ function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {
   return rebalanceAt !== undefined || getServiceOptions(spec.Labels).rebalance === "auto";
 }
 
-/** Reports whether a service depends on the readiness or restarts of its tasks at all times. */
+/**
+ * Reports whether a service must be replanned whenever the readiness or restart count of one of its
+ * tasks changes.
+ */
 function followsTasks({ spec }: ServiceRow): boolean {
   return spec.Identity === "ordered" || spec.Mode.ReplicatedJob?.MaxFailures !== undefined;
 }

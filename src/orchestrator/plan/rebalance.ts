@@ -17,7 +17,7 @@ export function planRebalancing(draft: ServiceDraft): void {
   if (!requested && getServiceOptions(service.spec.Labels).rebalance !== "auto") return;
   if (isUpdating(service)) return;
   const stableAt = getUnmovableReason(service) === undefined ? getStableTime(draft) : context.now;
-  // An unstable service is replanned when its tasks change.
+  // No timer is needed for an unstable service, because it is replanned when its tasks change.
   if (stableAt === undefined) return;
   if (stableAt > context.now) return draft.scheduleReplan(stableAt);
   if (!planState.canRebalance) return draft.scheduleReplan(context.now + FAILOVER_RECHECK_DELAY_MS);

@@ -29,8 +29,8 @@ export function planRestarts(draft: ServiceDraft): void {
 }
 
 /**
- * Splits a slot into chains of tasks that replace each other, newest first. Each job run is a
- * separate chain.
+ * Splits a slot's tasks into sequences in which each task replaced the previous one, ordered newest
+ * first. Each job run has its own sequence.
  */
 export function splitByJobRun(slot: Slot): readonly Slot[] {
   const [first] = slot;
@@ -75,9 +75,9 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
 }
 
 /**
- * Replaces a task that must leave its node, with no restart delay since it did not fail. The old
- * task is not stopped until the new one runs, so that it can continue if its node returns and so
- * that start-first order is respected.
+ * Replaces a task that must leave its node. No restart delay applies, because the task did not
+ * fail. The old task is not stopped until the new one is running. This lets the old task continue
+ * if its node returns, and respects start-first order.
  */
 function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitness): void {
   if (fitness.kind === "good") return;
@@ -100,7 +100,7 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitn
     return;
   }
   const { spec } = draft.service;
-  // The slot is filled again once the task has ended.
+  // A slot with a stable identity gets a new task only after the old task has ended.
   if (spec.Identity !== undefined) return draft.stop(task, { by, message });
   if (fitness.kind === "lost" && !draft.planState.canRecover)
     return draft.scheduleReplan(draft.context.now + FAILOVER_RECHECK_DELAY_MS);

@@ -53,9 +53,10 @@ export function applyServiceSpecUpdate(
 }
 
 /**
- * Returns the service rolled back to a numbered version, with the current replica count, or else to
- * the spec before the last change, with its replica count. If that spec never became healthy, the
- * last healthy version is used instead. Returns `undefined` if there is no such version.
+ * Returns the service after a rollback, or `undefined` if the target version does not exist. A
+ * rollback to a numbered version keeps the current replica count. Otherwise the rollback restores
+ * the previous spec, including its replica count. If the previous spec never became healthy, the
+ * last healthy version is restored.
  */
 export function rollBackService(
   service: ServiceRow,
@@ -87,8 +88,9 @@ export function rollBackService(
 }
 
 /**
- * Returns the service rolled back after a failed update: to the last healthy version, or to the
- * oldest one if none is known to have been healthy. The replica count is kept.
+ * Returns the service after the automatic rollback of a failed update. The rollback restores the
+ * last healthy version, or the oldest version if none is known to have been healthy. The replica
+ * count does not change.
  */
 export function rollBackFailedUpdate(
   service: ServiceRow,
@@ -272,7 +274,10 @@ function withVersion(
   };
 }
 
-/** Records the current spec as a version. The limit never evicts the last healthy version. */
+/**
+ * Adds the current spec to the version history. When the history is full, the last healthy version
+ * is never evicted.
+ */
 function addVersion(
   { spec, versions }: ServiceRow,
   at: number,

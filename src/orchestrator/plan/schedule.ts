@@ -28,7 +28,7 @@ export function planSchedule(draft: ServiceDraft): void {
   const due = draft.context.nextRun(schedule, Math.max(job.startedAt, job.skippedAt ?? 0));
   if (due === undefined) return;
   if (due > now) return draft.scheduleReplan(due);
-  // A global task on a lost node would otherwise block all later runs.
+  // Do not count a global task on a lost node as active, because it would block all later runs.
   const isActive = (task: TaskRow): boolean =>
     shouldTaskRun(task) &&
     !hasEnded(task) &&

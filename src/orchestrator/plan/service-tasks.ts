@@ -71,7 +71,10 @@ export function getSlotKey({ slot, nodeId }: Pick<TaskRow, "slot" | "nodeId">): 
   return slot === 0 ? nodeId : slot;
 }
 
-/** Orders tasks by creation. Each batch adds at most one task to a slot. */
+/**
+ * Orders tasks by creation. There are no ties within a slot, because each write adds at most one
+ * task to it.
+ */
 function newestFirst(a: TaskRow, b: TaskRow): number {
   return b.createIndex - a.createIndex || b.createdAt - a.createdAt || (a.id < b.id ? 1 : -1);
 }

@@ -2,10 +2,12 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { PortConfig, ServiceSpec, TaskSpec } from "../../model/index.ts";
 
 /**
- * The effect of a service update on existing tasks. \n`workload`: the task spec or ports changed,
- * so tasks are replaced. \n`scheduling`: only placement or registry credentials changed, so running
- * tasks stay if their node still qualifies. \n`none`: tasks are unaffected, for example by a change
- * of labels, replica count or update config.
+ * The effect of a service update on existing tasks.
+ *
+ * With `workload`, the task spec or ports changed, so tasks are replaced. With `scheduling`, only
+ * placement or registry credentials changed, so running tasks stay if their node still qualifies.
+ * With `none`, tasks are unaffected, for example because only labels, the replica count or the
+ * update config changed.
  */
 export type SpecChange = "workload" | "scheduling" | "none";
 

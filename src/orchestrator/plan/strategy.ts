@@ -10,7 +10,7 @@ export interface NodeRanking {
   tieBreak(host: Host): number;
 }
 
-/** Exceeds every other score, so that affinity preferences take precedence. */
+/** A weight greater than any other score, so that affinity preferences take precedence. */
 const AFFINITY_WEIGHT = 1e6;
 
 /** Prefers the node with the fewest tasks of this service, then the fewest tasks overall. */
@@ -18,7 +18,10 @@ function spreadOrder({ serviceId }: TaskRequirements): NodeRanking {
   return { score: (host) => host.countTasks(serviceId), tieBreak: ({ tasks }) => tasks };
 }
 
-/** Prefers the fullest node, so that others stay free for large tasks or can be shut down. */
+/**
+ * Prefers the fullest node, so that the remaining nodes stay free for large tasks or can be shut
+ * down.
+ */
 const packOrder: NodeRanking = {
   score: (host) => -getUtilization(host),
   tieBreak: ({ tasks }) => -tasks,

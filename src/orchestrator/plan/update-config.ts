@@ -11,20 +11,29 @@ const DEFAULT_CONFIG: UpdateConfig = { Parallelism: 1, MaxFailureRatio: 0, Order
 
 export type UpdateBudget = NonNullable<UpdateConfig["Budget"]>;
 
-/** Reports whether a service is updated within a budget, rather than in Swarm's batches. */
+/**
+ * Reports whether a service's updates are limited by a surge and unavailability budget, rather than
+ * by Swarm's fixed-size batches.
+ */
 export function hasUpdateBudget({ UpdateConfig, Identity }: ServiceSpec): boolean {
   return (
     UpdateConfig?.Budget !== undefined || UpdateConfig?.Recreate === true || Identity !== undefined
   );
 }
 
-/** Returns the config that applies now. A budget applies to rollbacks as well. */
+/**
+ * Returns the update or rollback config that currently applies. If the service has an update
+ * budget, the budget also applies to rollbacks.
+ */
 export function getUpdateConfig({ spec, updateStatus }: ServiceRow): UpdateConfig {
   const isRollback = updateStatus?.state === "rollback_started" && !hasUpdateBudget(spec);
   return (isRollback ? spec.RollbackConfig : spec.UpdateConfig) ?? DEFAULT_CONFIG;
 }
 
-/** Returns the limits for a service that has a budget. They always allow some progress. */
+/**
+ * Returns the surge and unavailability limits of a service's update budget. At least one limit is
+ * positive, so the update can always make progress.
+ */
 export function getUpdateBudget(service: ServiceRow): UpdateBudget {
   const { Budget, Recreate, Parallelism } = getUpdateConfig(service);
   if (Recreate === true) return { MaxSurge: 0, MaxUnavailable: Number.POSITIVE_INFINITY };
@@ -33,7 +42,10 @@ export function getUpdateBudget(service: ServiceRow): UpdateBudget {
   return { MaxSurge, MaxUnavailable: MaxSurge === 0 ? Math.max(1, unavailable) : unavailable };
 }
 
-/** Reports whether a slot lies below the partition, so that it keeps its version. */
+/**
+ * Reports whether a slot's ordinal is below the update's `Partition`. Such a slot stays on its
+ * current version.
+ */
 export function isBelowPartition(service: ServiceRow, task: Pick<TaskRow, "slot">): boolean {
   return getOrdinal(task) < (getUpdateConfig(service).Partition ?? 0);
 }

@@ -51,8 +51,8 @@ export function computeUpdateProgress(
     if (newest.slot === 0 && draft.getFitness(newest).kind === "lost") continue;
     if (!draft.isCurrent(newest)) {
       if (isExemptFromUpdate(draft.service, newest)) continue;
-      // If a task with the current spec is still running, the newer task is dropped and no
-      // replacement is needed.
+      // If the slot still has a running task with the current spec, the newer but outdated task is
+      // dropped, and the slot needs no replacement.
       if (!slot.some((task) => shouldTaskRun(task) && isRunning(task) && draft.isCurrent(task)))
         outdated.push(slot);
       continue;
@@ -99,8 +99,8 @@ function getTaskProgress(
 }
 
 /**
- * Returns the earliest time at which a task could start, so that the update deadline excludes its
- * predecessor's shutdown.
+ * Returns the earliest time at which a task could start. The update deadline counts from this time,
+ * so it excludes the time that the previous task took to stop.
  */
 function slotFreeAt(draft: ServiceDraft, task: TaskRow): number {
   let freeAt = task.createdAt;

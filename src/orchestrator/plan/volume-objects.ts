@@ -39,7 +39,10 @@ export function resolveVolumeClaims(
   return { volumes, dataNode };
 }
 
-/** Reports whether two bindings name one machine, which may have joined under two node IDs. */
+/**
+ * Reports whether two bindings refer to the same machine. A machine that rejoined the cluster has a
+ * new node ID.
+ */
 export function isSameMachine(a: DataNode, b: DataNode): boolean {
   return a.nodeId === b.nodeId || (a.agentId !== "" && a.agentId === b.agentId);
 }

@@ -61,8 +61,9 @@ export function isStateful(service: Pick<ServiceRow, "spec">): boolean {
 }
 
 /**
- * Returns the binding that a slot should have. Tasks override the stored binding, because a leader
- * of an earlier version places tasks without reading or writing it.
+ * Returns the volume binding that a slot should have. The actual placement of the slot's tasks
+ * overrides the stored binding, because a leader that runs an earlier version places tasks without
+ * reading or updating the binding.
  */
 function deriveBinding(
   service: ServiceRow,
@@ -89,9 +90,9 @@ export function describeNode(nodeId: string, node: NodeRow | undefined): DataNod
 }
 
 /**
- * Returns the node to which a slot is bound, or `undefined` if its tasks may run anywhere. Without
- * a binding, a task that may have started without reporting it pins the slot until its state is
- * known.
+ * Returns the node to which a slot is bound, or `undefined` if its tasks may run anywhere. If the
+ * slot has no binding but one of its tasks may have started unreported, the slot is pinned to that
+ * task's node until the task's state is known.
  */
 export function findDataNode(
   service: ServiceRow,
@@ -122,7 +123,10 @@ export function getTaskDataNode(draft: ServiceDraft, task: TaskRow): DataNode | 
   });
 }
 
-/** Finds a data node in the cluster. An agent that left and joined again has a new node ID. */
+/**
+ * Finds the cluster node that holds the data. Its node ID may differ from the recorded one, because
+ * an agent gets a new ID when it leaves and rejoins.
+ */
 export function findDataHost(
   { nodeId, agentId }: DataNode,
   nodeLoads: NodeLoads,
@@ -133,8 +137,8 @@ export function findDataHost(
 }
 
 /**
- * Stores the binding of each slot that has started a task with a local volume, so that it outlives
- * the slot's tasks. Returns whether any binding changed.
+ * Stores a volume binding for each slot that has started a task with a local volume, so that the
+ * binding remains after the tasks are deleted. Returns whether any binding changed.
  */
 export function recordVolumeBindings(draft: ServiceDraft): boolean {
   const { service } = draft;

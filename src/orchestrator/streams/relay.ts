@@ -157,8 +157,8 @@ export class StreamRelay {
   }
 
   /**
-   * Keeps returning true while this end has unread frames, so that a slow reader does not expire
-   * after the other end has closed.
+   * Keeps this end of the stream open. Returns true while the stream is open or this end has unread
+   * frames, so that a slow reader does not time out after the other end has closed.
    */
   async keepAlive(key: string): Promise<boolean> {
     const side = this.#use(key);
@@ -172,7 +172,8 @@ export class StreamRelay {
     if (side === undefined) return;
     const { own, peer, changed } = side;
     own.isClosed = true;
-    // Unread input must not keep a command running after its client has left.
+    // When the client closes, also discard the input that the node has not read, so that it does
+    // not keep the command running.
     for (const end of side.isClient ? [own, peer] : [own]) end.inbox = [];
     own.idleTimer?.[Symbol.dispose]();
     if (peer.isClosed) for (const end of [own, peer]) this.#sides.delete(end.key);

@@ -42,7 +42,10 @@ function isInstance(task: TaskRow, instance: NonNullable<StreamRequest["instance
   return task.spec.Namespace === instance.namespace && getInstanceName(task) === instance.name;
 }
 
-/** Inspects the task's own spec, since its service may have dropped the privileges since. */
+/**
+ * Check the task's own spec, because the service may have dropped its host privileges after the
+ * task was created.
+ */
 function hasHostAccess(view: SwarmView, { spec, serviceName, networks }: TaskRow): boolean {
   const Networks = networks.map(({ networkId }) => ({ Target: networkId }));
   return usesHost(view, { Name: serviceName, Labels: {}, Mode: {}, TaskTemplate: spec, Networks });

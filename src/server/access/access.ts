@@ -104,7 +104,10 @@ export class AclEnforcer {
     withDenialDetail(authorizer, () => requirePermission(authorizer.allowsGlobal("host", "write")));
   }
 
-  /** Like `checkHost`, but a token that is limited to namespaces needs an explicit `host` rule. */
+  /**
+   * Like `checkHost`, but a token that has access only to certain Kubernetes namespaces must have
+   * an explicit `host` rule.
+   */
   checkHostTask(token: string): void {
     if (!this.settings.enabled) return;
     const authorizer = this.tokens.authorizer(token);

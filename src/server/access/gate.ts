@@ -18,7 +18,10 @@ export interface AuthorizationContext {
 
 /** The ACL checks for one RPC method. */
 export interface MethodAclChecks<M extends MethodName> {
-  /** Authorizes the request and throws `permission-denied`. If omitted, any caller is allowed. */
+  /**
+   * Authorizes the request, and throws `permission-denied` if it is not allowed. If omitted, any
+   * caller is allowed.
+   */
   readonly enter?: (requester: AuthorizationContext, request: MethodRequest<M>) => void;
   /**
    * Filters the response by the requester's permissions. If omitted, the response is not filtered.

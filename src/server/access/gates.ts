@@ -245,7 +245,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.TakeLogs": operatorRead,
   "Stream.Open": { enter: checkStreamAccess },
   "Stream.Accept": { enter: checkKnownNode },
-  // The key to the stream's end authorizes these calls.
+  // These calls need no ACL token, because the stream's secret key authorizes them.
   "Stream.Send": OPEN,
   "Stream.Receive": OPEN,
   "Stream.KeepAlive": OPEN,

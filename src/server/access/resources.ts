@@ -3,7 +3,7 @@ import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
 import { KINDS, type Kind } from "../../model/kubernetes/index.ts";
 import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
 
-/** Cluster-scoped kinds that manifests refer to, and that every token may therefore read. */
+/** Cluster-scoped kinds that every token may read, because manifests need to refer to them. */
 const PUBLIC_KINDS: readonly Kind[] = ["IngressClass", "PriorityClass", "StorageClass"];
 
 /**
@@ -26,7 +26,10 @@ export function allowsResources(
   return scope !== "" && authorizer.allows("kubernetes_namespace", scope, needed);
 }
 
-/** A token that is limited to namespaces needs the `host` rule even without `enable_host_policy`. */
+/**
+ * A token that has access only to certain namespaces needs the `host` rule even if
+ * `enable_host_policy` is off.
+ */
 export function allowsHostPods(authorizer: Authorizer): boolean {
   return (
     authorizer.allowsGlobal("host", "write") &&

@@ -14,7 +14,8 @@ export function checkStreamAccess(
   const { tasks, services } = state.swarm.view();
   const task = tasks.get(request.taskId);
   const namespace = task?.spec.Namespace ?? "";
-  // A Compose project can have the same name as a Kubernetes namespace.
+  // Check that Kubernetes owns the task, because a Compose project can have the same name as a
+  // Kubernetes namespace.
   const frontEnd = task && services.get(task.serviceId)?.spec.Owner?.FrontEnd;
   if (task === undefined || namespace === "" || frontEnd !== "kubernetes")
     return requirePermission(authorizer.allowsGlobal("operator", access));

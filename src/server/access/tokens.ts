@@ -68,8 +68,8 @@ export class TokenResolver {
   }
 
   /**
-   * Returns the token for a secret, or `undefined` for the anonymous token until the leader has
-   * created it. Throws like `authorizer`.
+   * Returns the token that has this secret. Returns `undefined` for the anonymous token if the
+   * leader has not created it yet. Throws the same errors as `authorizer`.
    */
   token(secret: string): AclTokenRow | undefined {
     return this.#resolve(secret).token;

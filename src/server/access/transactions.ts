@@ -25,8 +25,9 @@ export function checkKvWrite({ authorizer }: AuthorizationContext, write: KvWrit
 }
 
 /**
- * Returns an error for each denied operation. Plain reads are filtered from the results instead of
- * denied. KV conditions are denied, because their outcome would leak information about the key.
+ * Returns an error for each denied operation. A plain read is never denied; unreadable entries are
+ * filtered from its results. A KV condition on an unreadable key is denied, because its outcome
+ * would leak information about the key.
  */
 export function findDeniedOps(
   requester: AuthorizationContext,
@@ -104,7 +105,10 @@ function checkServiceWrite(
     requirePermission(authorizer.allows("service", service, "write"));
 }
 
-/** Requires write access to the owner of the new check and of the check that it replaces. */
+/**
+ * Requires write access to the service or node of the new check, and to that of the check being
+ * replaced.
+ */
 function checkCheckWrite(
   requester: AuthorizationContext,
   check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,

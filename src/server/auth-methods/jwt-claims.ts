@@ -33,7 +33,8 @@ export function validateClaims(
     if (!settings.BoundAudiences.some((bound) => audiences.includes(bound)))
       throw loginDeniedError("no audience of the token (aud) is in BoundAudiences");
   } else if (audiences.length > 0 && providerIssuer === undefined) {
-    // OpenID Connect tokens always have an audience, and Consul exempts them from this rule.
+    // As in Consul, OpenID Connect tokens do not require `BoundAudiences`, because they always have
+    // an audience.
     throw loginDeniedError(
       "the token has an audience (aud), but the auth method has no BoundAudiences",
     );
@@ -45,8 +46,8 @@ export function validateClaims(
 }
 
 /**
- * Validates the token's time claims. If the start or the end of the validity period is missing, it
- * is derived from the other using the configured leeway.
+ * Validates the token's time claims. If the token specifies only the start or only the end of its
+ * validity period, the missing bound is derived from the specified one and the configured leeway.
  */
 function validatePeriod(payload: JwtPayload, settings: JwtSettings, nowMs: number): void {
   const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) =>

@@ -75,7 +75,8 @@ async function isSignedBy(
   const candidates = keys.filter(
     ({ id }) => id === undefined || keyId === undefined || id === keyId,
   );
-  // Verification also rejects when the type of the key does not fit the token's algorithm.
+  // `compactVerify` also rejects if the key type does not match the token's algorithm, so that
+  // needs no separate check.
   const attempts = await Promise.allSettled(candidates.map(({ key }) => compactVerify(token, key)));
   return attempts.some(({ status }) => status === "fulfilled");
 }

@@ -56,7 +56,7 @@ export function decodeStringList(value: unknown, name: string): readonly string[
 
 export function decodeStringMap(value: unknown, name: string): Readonly<Record<string, string>> {
   if (value === undefined) return {};
-  // HCL turns a block into a list of maps.
+  // Also accept a list of maps, because that is how HCL decodes a block.
   const maps: readonly unknown[] = Array.isArray(value) ? value : [value];
   const entries = maps.flatMap((map) => {
     if (typeof map !== "object" || map === null)

@@ -27,7 +27,7 @@ export const convertToken: RecordConverter = (record, { rows }) => {
   rows.addObject("aclTokens", { ...readToken(record, id, secretId), ...readImported(record) });
 };
 
-/** Converts a token of Consul before 1.4, whose ID is its secret. */
+/** Converts a legacy token from before Consul 1.4. Such a token uses its secret as its ID. */
 export const convertLegacyToken: RecordConverter = (record, { rows }) => {
   const secretId = record.text("ID");
   const token = readToken(record, deriveAccessorId(secretId), secretId);
@@ -126,7 +126,10 @@ function readLinks(record: Fields, name: string): readonly AclLink[] {
   return record.structs(name).map((link) => ({ id: link.text("ID") }));
 }
 
-/** Returns the record's rules. Throws if they are invalid, since their tokens would be unusable. */
+/**
+ * Returns the record's ACL rules. Throws if the rules are invalid, because tokens that depend on
+ * them would be unusable.
+ */
 function readRules(record: Fields, owner: string): string {
   const rules = record.text("Rules");
   try {

@@ -1,7 +1,10 @@
 import { decodeCoordinateUpdate, decodeRegistration } from "../../model/index.ts";
 import { type RecordConverter, readIndexes } from "./target.ts";
 
-/** Converts a node, or one of its services or checks. The node's own record comes first. */
+/**
+ * Converts a registration record, which holds a node, a service or a check. In a snapshot, a node's
+ * record precedes those of its services and checks.
+ */
 export const convertRegistration: RecordConverter = (record, target) => {
   if (record.text("PeerName") !== "") return target.skip("of peer clusters");
   const { node, service, checks } = decodeRegistration(record.toJson(), {

@@ -2,10 +2,13 @@ import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../.
 import { buildConfigEntry, getConfigEntryRejection } from "../../model/index.ts";
 import { type RecordConverter, readIndexes } from "./target.ts";
 
-/** Fields whose members the user defines. */
+/** Fields that contain user-defined keys. */
 const USER_DEFINED_FIELDS = new Set(["Config", "Meta", "Arguments"]);
 
-/** Converts a config entry, unless it promises a restriction that Kvorum would not enforce. */
+/**
+ * Converts a config entry. Skips an entry that restricts access, because Kvorum would not enforce
+ * the restriction.
+ */
 export const convertConfigEntry: RecordConverter = (record, target) => {
   const kind = record.text("Kind");
   const name = record.text("Name") || kind;

@@ -94,7 +94,7 @@ export class ConsulStateConverter {
     const target = this.#createTarget(type);
     const convert = CONVERTERS.get(type);
     if (convert === undefined) return target.skip("that Kvorum does not use");
-    // Coordinates are stored in lists.
+    // A coordinate record holds a list of items, whereas other records hold a single item.
     for (const item of Array.isArray(value) ? value : [value]) {
       const fields = type === "ConfigEntry" ? unwrapConfigEntry(item) : new Fields(item);
       if (isInDefaultNamespace(type, fields)) convert(fields, target);
@@ -117,8 +117,9 @@ export class ConsulStateConverter {
 }
 
 /**
- * Reports whether a record belongs to the default namespace and partition. Others would overwrite
- * the default namespace's rows, and their tokens would gain access to them.
+ * Reports whether a record belongs to the default namespace and partition. Records from elsewhere
+ * must be skipped, because they would overwrite rows of the default namespace, and their tokens
+ * would gain access to that namespace.
  */
 function isInDefaultNamespace(type: string, record: Fields): boolean {
   const parts =

@@ -127,7 +127,10 @@ export function toJson(value: PackedValue): JsonValue {
   return Array.isArray(value) ? value.map(toJson) : new Fields(value).toJson();
 }
 
-/** Unwraps a config entry record, which is a string that holds the kind and then a request. */
+/**
+ * Unwraps a config entry record. The record is a byte string that contains the encoded kind,
+ * followed by the encoded request.
+ */
 export function unwrapConfigEntry(value: PackedValue): Fields {
   if (typeof value !== "string") return throwTypeError("the entry", "a string");
   const reader = new MsgpackReader(byteStringToBytes(value));

@@ -37,7 +37,10 @@ const RECORD_NAMES: Readonly<Record<number, string>> = {
   42: "Resource",
 };
 
-/** The type of the first value of the state, which has no type byte. */
+/**
+ * The record type assigned to the header. The header is the first value in the state and has no
+ * type byte of its own.
+ */
 export const HEADER_TYPE = "SnapshotHeader";
 
 export interface ConsulRecord {
@@ -63,8 +66,8 @@ class RecordSplitter {
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   /**
-   * Records have no length, so an incomplete one is parsed again. Waiting until the input has
-   * doubled keeps the total work linear.
+   * Records have no length prefix, so an incomplete record must be parsed again from its start.
+   * Retrying only after the buffered input has doubled keeps the total work linear.
    */
   #retryAtBytes = 0;
   #hasHeader = false;

@@ -85,7 +85,10 @@ const OBJECT_INDEXES = new Map([
   ["config-entries", "configEntries"],
 ] as const);
 
-/** Since Consul 1.13, the names of catalog indexes start with the peer, or with this for none. */
+/**
+ * Since Consul 1.13, catalog index names start with a peer name. This pattern matches the prefix
+ * used for local data, which has no peer.
+ */
 const LOCAL_PEER_PREFIX = /^peer\.(~|internal):/;
 
 /** Converts the last modification index of a table or service, which blocking queries return. */

@@ -4,7 +4,10 @@ import type { Fields } from "./fields.ts";
 /** The destination of converted records. */
 export interface ConversionTarget {
   readonly rows: SnapshotBuilder;
-  /** Reports that the current record is not restored. `reason` follows the name of its type. */
+  /**
+   * Reports that the current record is skipped. In the warning, `reason` is appended to the name of
+   * the record type.
+   */
   skip(reason: string): void;
   /** Reports that a restored record does not work as it did in Consul. */
   warn(message: string): void;

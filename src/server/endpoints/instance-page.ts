@@ -24,8 +24,8 @@ interface Row {
 }
 
 /**
- * Caches the latest filtered and sorted rows of each instance list, so that pagination sorts only
- * once.
+ * Caches the most recent filtered and sorted result for each instance list, so that the list is not
+ * sorted again for every page.
  */
 const lastSorted = new WeakMap<
   readonly InstanceWithChecks[],

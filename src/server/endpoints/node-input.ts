@@ -1,8 +1,8 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { NodeAdmissionRequest, NodeReport } from "../../model/index.ts";
 
-// Validation of node input. A node's address and tunnel key are written to its peers' WireGuard
-// configuration.
+// Validates input from nodes. This matters because a node's address and tunnel key are written to
+// the WireGuard configuration of its peers.
 
 /** 32 bytes in canonical base64, as wg(8) requires. */
 const TUNNEL_KEY = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;

@@ -3,7 +3,10 @@ import type { InstanceWithChecks, PreparedQuery, QuerySource } from "../../model
 import { sortByNetworkDistance } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
 
-/** Number of nearest instances to search for one that runs on the source node. Matches Consul. */
+/**
+ * How many of the nearest instances are searched for an instance that runs on the source node.
+ * Matches Consul.
+ */
 const SOURCE_SEARCH_DEPTH = 10;
 
 /**

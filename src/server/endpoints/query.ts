@@ -57,7 +57,10 @@ function validateQuery(
   checkTemplate(query);
 }
 
-/** Throws if the query does not exist. As in Consul, update and delete share the message. */
+/**
+ * Throws if the query does not exist. As in Consul, updates and deletions use the same error
+ * message.
+ */
 function requireQuery(context: ServerContext, id: string): void {
   checkQueryId(id, "Prepared Query lookup failed: ");
   if (context.state.queries.get(id).value === undefined)

@@ -50,7 +50,8 @@ export function readResourceChanges(
     return hasName && row?.id.startsWith(prefix) === true;
   });
   return {
-    // A watcher whose position is no longer in the history must not block.
+    // If the history no longer reaches back to the watcher's index, report a higher index so that
+    // the query returns immediately.
     index: changes === undefined ? minIndex + 1 : index,
     value: { changes, index: Math.max(minIndex, state.lastIndex) },
   };

@@ -40,7 +40,8 @@ async function createBuiltins(context: ServerContext, isAfterRestore: boolean): 
   const { acl } = context.state;
   const { masterToken } = context.access.settings;
   const changes: AclChange[] = [];
-  // A restore yields exactly the snapshot's policies. The next leader adds newer built-in ones.
+  // Do not add built-in policies after a restore, so that the policies match the snapshot exactly.
+  // The next leader adds any that are missing.
   const keepsPolicies = isAfterRestore && acl.list("aclPolicies").value.length > 0;
   for (const [id, put] of keepsPolicies ? [] : BUILT_IN_POLICIES) {
     if (acl.get("aclPolicies", id).value === undefined)

@@ -56,8 +56,9 @@ export async function admitServer(
 }
 
 /**
- * Rejects a server that was removed from the swarm. A server that was never notified of its removal
- * is still in the gossip pool with a valid log and key, and would otherwise rejoin automatically.
+ * Rejects a server that was removed from the swarm. If the server never learned of its removal, it
+ * is still in the gossip pool with a valid log and key, and would rejoin automatically without this
+ * check.
  */
 function rejectRemovedServer({ state }: ServerContext, id: string): void {
   if (state.swarm.view().cluster?.removedAgents?.[id] !== undefined)

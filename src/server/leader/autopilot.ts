@@ -211,7 +211,8 @@ export class Autopilot {
   }
 
   /**
-   * Removes servers that cannot leave by themselves: removed nodes, and demoted ones that are down.
+   * Removes servers that cannot leave the Raft configuration by themselves, because their node was
+   * removed or because they were demoted while down.
    */
   async #removeDemoted(): Promise<void> {
     const { raft, state, settings, logger } = this.#context;

@@ -33,7 +33,10 @@ export class MemberReconciler {
   #registered = new WeakSet<Member>();
   #running = false;
   #rerun = false;
-  /** Names of members seen in this term. One that disappears from the pool was reaped. */
+  /**
+   * Names of the members seen during this term. If one of them disappears from the gossip pool,
+   * gossip has reaped it.
+   */
   readonly #seenNames = new Set<string>();
   /**
    * When each catalog node was first found missing from the pool. After a partition, the pool may
@@ -356,8 +359,8 @@ export class MemberReconciler {
         (member.server ? defaultTaggedAddresses(host) : undefined),
       meta: before?.meta ?? (member.server ? { "consul-network-segment": "" } : undefined),
     };
-    // A missing node is created even with `skipNodeUpdate`. If the agent registered first, its
-    // metadata is preserved.
+    // The store creates a missing node even with `skipNodeUpdate`. If the agent has already
+    // registered the node, the flag preserves the node's metadata.
     const keepsNode = before === undefined || (before.id === member.id && hasSameAddress);
     const service = member.server ? this.#buildConsulService(member, port) : undefined;
     return { node, skipNodeUpdate: keepsNode, service, checks: [serfCheck(member.name)] };

@@ -110,8 +110,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   async #waitForEarlierTerms(): Promise<void> {
     const { platform, logVersions } = this.#context;
-    // Avoid a deadlock: a write from the previous term may be waiting for version negotiation,
-    // which only this term's tasks can finish.
+    // Avoid a deadlock. A write from the previous term may be waiting for version negotiation, and
+    // only the new term's leader tasks can complete that negotiation.
     using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () =>
       logVersions.endNegotiation(),
     );
@@ -124,8 +124,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
   }
 
   /**
-   * Stops the current term's tasks. If they are still starting, they stop once startup has
-   * finished, which first requires the previous term's tasks to stop.
+   * Stops the current term's tasks. Tasks that are still starting are stopped when their startup
+   * finishes. Startup in turn waits for the previous term's tasks to stop.
    */
   #end(): void {
     const scope = this.#term;

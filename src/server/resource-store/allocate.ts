@@ -15,7 +15,10 @@ import { FieldChecker } from "./validation/checker.ts";
 
 type ServiceSpec = Service["spec"];
 
-/** Addresses at the start of the range, which are assigned only on request. */
+/**
+ * The number of addresses at the start of the range that are reserved for services that request
+ * them explicitly.
+ */
 const RESERVED_ADDRESSES = 256;
 const IP_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];
 
@@ -29,8 +32,9 @@ interface Allocation {
 }
 
 /**
- * Assigns a service its cluster IP and node ports. An update that omits them keeps the stored ones.
- * The table's unique index rejects a value that a concurrent write has taken.
+ * Assigns a cluster IP and node ports to a service. If an update omits them, the stored values are
+ * kept. If a concurrent write has taken the same value, the table's unique index rejects this
+ * write.
  */
 export function allocateService(
   service: Service,
@@ -53,7 +57,7 @@ function hasNodePorts({ type }: ServiceSpec): boolean {
   return type === "NodePort" || type === "LoadBalancer";
 }
 
-/** Removes what the previous type needed and the new one does not allow. */
+/** Clears the fields that the service's previous type required but its new type does not allow. */
 function dropStaleFields(spec: ServiceSpec, stored: ServiceSpec | undefined): ServiceSpec {
   if (stored === undefined || stored.type === spec.type) return spec;
   const stale = [

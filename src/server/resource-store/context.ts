@@ -10,7 +10,7 @@ import { conflict, StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { SwarmView } from "../state/index.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 
-/** The leader's facilities for one request. */
+/** The leader's dependencies for handling one request. */
 export interface ResourceStoreContext {
   readonly platform: Pick<Platform, "clock" | "random">;
   view(): SwarmView;
@@ -21,7 +21,9 @@ export interface ResourceStoreContext {
   readonly allowsHost: boolean;
 }
 
-/** The effect of a request. Without changes, the object stays at the version `seen`. */
+/**
+ * The planned outcome of a request. If `changes` is empty, the object keeps the version in `seen`.
+ */
 export interface WritePlan {
   readonly kind: "stored" | "deleted";
   readonly object: AnyObject;
@@ -29,7 +31,10 @@ export interface WritePlan {
   readonly changes: readonly SwarmChange[];
 }
 
-/** Plans and commits a write, and plans it again if a concurrent write came first. */
+/**
+ * Plans and commits a write. If the commit conflicts with a concurrent write, plans the write
+ * again.
+ */
 export async function commitPlan(
   context: ResourceStoreContext,
   { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },

@@ -29,7 +29,10 @@ const PROPAGATION_FINALIZERS = {
   Foreground: ["foregroundDeletion"],
   Background: [],
 };
-/** Longer grace periods are shortened to ten years, so that their end is a valid time. */
+/**
+ * Maximum grace period, ten years. Longer periods are shortened so that the deletion timestamp
+ * remains valid.
+ */
 const MAX_GRACE_SECONDS = 10 * 365 * 86_400;
 
 /** Removes an object, or marks it as terminating if a controller or finalizer has work to do. */
@@ -52,7 +55,10 @@ export function deleteObject(
   });
 }
 
-/** Reports whether nothing delays an object's removal. Controllers remove pods and namespaces. */
+/**
+ * Reports whether an object can be removed immediately. Pods and namespaces never can, because
+ * controllers remove them.
+ */
 export function isRemovable({ kind, metadata }: AnyObject): boolean {
   const isFinalized = metadata.deletionTimestamp !== undefined && !metadata.finalizers?.length;
   return isFinalized && kind !== "Pod" && kind !== "Namespace";
@@ -85,7 +91,8 @@ function markTerminating(
     object.kind === "Pod"
       ? (options.gracePeriodSeconds ?? object.spec.terminationGracePeriodSeconds)
       : 0;
-  // A repeated deletion can only shorten the grace period, which counts from the first one.
+  // Deleting an object again can only shorten its grace period. The period is measured from the
+  // first deletion.
   const { deletionTimestamp, deletionGracePeriodSeconds: previous } = metadata;
   const grace = Math.min(wanted, previous ?? MAX_GRACE_SECONDS);
   const start =
@@ -106,7 +113,8 @@ function getFinalizers(
   { kind, metadata: { finalizers = [], deletionTimestamp } }: AnyObject,
   { propagationPolicy }: ResourceDeleteOptions,
 ): readonly string[] {
-  // These two kinds predate garbage collection, and keep their pods unless the client objects.
+  // Jobs and ReplicationControllers predate Kubernetes garbage collection, so they orphan their
+  // pods unless the client specifies a propagation policy.
   const orphansByDefault =
     (kind === "Job" || kind === "ReplicationController") && deletionTimestamp === undefined;
   const policy = propagationPolicy ?? (orphansByDefault ? "Orphan" : undefined);
@@ -118,7 +126,10 @@ function getFinalizers(
   ];
 }
 
-/** Returns the change to the pod's disruption budget. Throws 429 if it allows no eviction. */
+/**
+ * Returns the change that charges an eviction to the pod's disruption budget. Throws a 429 error if
+ * the budget allows no eviction.
+ */
 function spendBudget({ resources }: SwarmView, pod: Pod): readonly SwarmChange[] {
   if (pod.status?.phase !== "Running" || pod.metadata.deletionTimestamp !== undefined) return [];
   const [row, second] = listResources(

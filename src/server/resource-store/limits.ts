@@ -1,11 +1,20 @@
-/** Maximum size of an object as JSON. It fits a full secret in base64, and is etcd's default. */
+/**
+ * Maximum size of an object as JSON. The limit matches etcd's default, and is large enough for a
+ * maximum-size secret in base64.
+ */
 export const MAX_OBJECT_BYTES = 1.5 * 1024 * 1024;
-/** Maximum nesting of an object. The deepest real ones, with `managedFields`, have about 16. */
+/**
+ * Maximum nesting depth of an object. The deepest real objects, which include `managedFields`, have
+ * about 16 levels.
+ */
 export const MAX_OBJECT_DEPTH = 40;
 /** Kubernetes' limits for the data of a ConfigMap or Secret, and for all annotations. */
 export const MAX_DATA_BYTES = 1024 * 1024;
 export const MAX_ANNOTATION_BYTES = 256 * 1024;
-/** Attempts at a write that loses against concurrent ones, before the client gets a conflict. */
+/**
+ * Maximum attempts for a write that conflicts with concurrent writes. After that, the client
+ * receives a conflict error.
+ */
 export const MAX_WRITE_ATTEMPTS = 16;
 export const FIRST_NODE_PORT = 30_000;
 export const LAST_NODE_PORT = 32_767;

@@ -69,7 +69,7 @@ export function prepareCreate(
   }
 }
 
-/** Carries the status and the fields that the server owns over from the stored object. */
+/** Copies the status and the server-managed fields from the stored object to the updated one. */
 export function prepareUpdate(input: AnyObject, before: AnyObject): AnyObject {
   const owned = Object.entries(before.metadata).filter(([key]) => SYSTEM_FIELDS.includes(key));
   const metadata = {

@@ -40,7 +40,10 @@ import { validateObject } from "./validation/index.ts";
 
 type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
 
-/** Decodes, completes, validates and stores an object. A write without effect commits nothing. */
+/**
+ * Decodes an object, fills in defaults, validates it and stores it. If the object is unchanged,
+ * nothing is committed.
+ */
 export function writeObject(
   context: ResourceStoreContext,
   request: WriteRequest,
@@ -79,7 +82,9 @@ function planUpdate(object: AnyObject, seen: number, row: ResourceRow | undefine
   return { kind: "stored", object, seen, changes };
 }
 
-/** Decodes an object, and binds it to the target for which the request was authorized. */
+/**
+ * Decodes an object and ensures that it refers to the target for which the request was authorized.
+ */
 function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget): AnyObject {
   if (exceedsDepth(input, MAX_OBJECT_DEPTH))
     throw badRequest(`the object is nested more than ${MAX_OBJECT_DEPTH} levels deep`);
@@ -124,7 +129,8 @@ function checkPreconditions(
 
 function checkNamespace({ resources }: SwarmView, target: ResourceTarget): void {
   const name = target.namespace;
-  // A controller creates `default`, possibly just after the first request.
+  // Assume that the `default` namespace exists. A controller creates it, but may not have done so
+  // before the first request.
   if (name === "" || name === "default") return;
   const namespace = getResource(resources, "Namespace", undefined, name)?.object;
   if (namespace === undefined) throw notFound({ kind: "Namespace", name });
@@ -135,7 +141,10 @@ function checkNamespace({ resources }: SwarmView, target: ResourceTarget): void 
     );
 }
 
-/** Rejects a new or edited pod spec with host access. Scaling such a workload is allowed. */
+/**
+ * Rejects a pod spec with host access if the spec is new or has changed. Scaling an existing
+ * workload that has host access is allowed.
+ */
 function rejectHostAccess(
   target: ResourceTarget,
   object: AnyObject,

@@ -62,14 +62,15 @@ export async function inspectArchive(chunks: AsyncIterable<Uint8Array>): Promise
 }
 
 /**
- * Verifies an archive and passes its state to `consume` on the way, without a temporary file.
- * Neither argument of `consume` is verified until this resolves. Rejects like `readArchive`.
+ * Verifies an archive while streaming its state to `consume`, without a temporary file. The state
+ * and header that `consume` receives are unverified until the returned promise resolves. Rejects
+ * with the same errors as `readArchive`.
  */
 export async function streamArchiveState(
   chunks: AsyncIterable<Uint8Array>,
   consume: (state: AsyncIterable<Uint8Array>, header: ArchiveHeader) => Promise<void>,
 ): Promise<ArchiveHeader> {
-  const state = new PassThrough().on("error", () => {}); // surfaces through `consume`
+  const state = new PassThrough().on("error", () => {}); // The error is reported through `consume`.
   let consuming: Promise<readonly PromiseSettledResult<void>[]> | undefined;
   const start = async (): Promise<void> => consume(state, reader.decodeHeader());
   const reader: ArchiveReader = new ArchiveReader({
@@ -85,8 +86,8 @@ export async function streamArchiveState(
 }
 
 /**
- * Starts decompressing and waits for the first output. An earlier failure means that the input is
- * not gzip.
+ * Starts decompressing and waits for the first output. A failure before any output means that the
+ * input is not gzip.
  */
 async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
   const gunzip = createGunzip();
@@ -103,7 +104,8 @@ async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
     return gunzip;
   } catch (error) {
     if (error instanceof KvorumError && error.code === "config") throw error;
-    // Go reads the whole gzip header before validating it.
+    // Go reads the whole gzip header before validating it, so report truncated input as an EOF
+    // error, as Go does.
     const reason =
       inputBytes === 0
         ? "EOF"

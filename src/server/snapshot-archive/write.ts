@@ -23,7 +23,7 @@ export interface ArchiveContent {
 export async function* writeArchive(content: ArchiveContent): AsyncGenerator<Uint8Array> {
   const gzip = createGzip({ level: GZIP_LEVEL });
   const tar = pack();
-  tar.on("error", () => {}); // surfaces through gzip below
+  tar.on("error", () => {}); // The gzip stream reports this error.
   const packing = packFiles(tar, content).catch((error: unknown) =>
     tar.destroy(error instanceof Error ? error : new Error(String(error))),
   );

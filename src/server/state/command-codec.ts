@@ -31,7 +31,10 @@ const FEATURES: Partial<Record<CommandType, string>> = {
   "swarm.write": "the orchestrator",
   "swarm.report": "the orchestrator",
 };
-/** Caches the commands that were decoded to verify an entry, until this server applies it. */
+/**
+ * Caches each command that was decoded to verify a new log entry. The command stays cached until
+ * this server applies the entry.
+ */
 const DECODED_CACHE = new WeakMap<Uint8Array, Command | undefined>();
 /** Maps command numbers to command types. */
 export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
@@ -59,9 +62,10 @@ export function getEntryLogVersion(data: Uint8Array): number {
 }
 
 /**
- * Encodes a command as a log entry for log version `version`: a one-byte command number followed by
- * a MessagePack body. Throws `unavailable` if the command is newer than `version`. Throws
- * `internal` if the entry cannot be decoded, because it would crash every server on every start.
+ * Encodes a command as a log entry for log version `version`. The entry is a one-byte command
+ * number followed by a MessagePack body. Throws `unavailable` if the command is newer than
+ * `version`. Throws `internal` if the entry cannot be decoded again, because such an entry would
+ * crash every server at each startup.
  */
 export function encodeCommand<T extends CommandType>(
   command: { readonly type: T; readonly body: CommandBodies[T] },

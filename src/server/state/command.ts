@@ -5,8 +5,9 @@ import type { WriteTx } from "./tx.ts";
 /** The definition of one type of log entry. */
 export interface CommandDefinition<Body, Result> {
   /**
-   * The command's number in the log. Numbers are append-only and must never be reused. A server
-   * stops on an unknown number, because its state would diverge, unless the `IGNORABLE` bit is set.
+   * The command's number in the log. Numbers are append-only and must never be reused. Unless the
+   * `IGNORABLE` bit is set, a server stops when it sees an unknown number, because skipping the
+   * command would make its state diverge.
    */
   readonly number: number;
   /**
@@ -31,8 +32,8 @@ export interface CommandDefinition<Body, Result> {
   /** The log version that introduced the compact form. Defaults to 0. */
   readonly packedSince?: number;
   /**
-   * Skips the decode check before writing. For high-volume commands that contain only strings and
-   * bytes.
+   * If true, the leader does not verify that the entry can be decoded before proposing it. Use this
+   * for high-volume commands that contain only strings and bytes.
    */
   readonly unchecked?: true;
 }

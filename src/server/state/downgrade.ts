@@ -3,7 +3,10 @@ import { FIELD_VERSIONS, type FieldVersion } from "./field-versions.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns the error for a write that an older server of the cluster could not apply. */
+/**
+ * Returns the error for a write that is rejected because a server in the cluster is too old to
+ * apply it.
+ */
 export function upgradeRequiredError(feature: string): KvorumError {
   return new KvorumError(
     "unavailable",

@@ -1,16 +1,24 @@
 /**
- * How the leader handles a field while the cluster has a server older than the field.
+ * Specifies how the leader handles a field while some server in the cluster is too old to know it.
  *
- * - `keep`: writes it. Only for advisory fields of orchestrator and ACL rows, which older servers
- *   store without interpreting them. An older leader ignores the field and may drop it.
- * - `omit`: writes the command without it. A controller must not retry until it appears.
- * - `reject`: fails the write with code `unavailable`. For fields that must never be ignored.
+ * With `keep`, the leader writes the field. Use this only for advisory fields of orchestrator and
+ * ACL rows, which older servers store without interpreting. An older leader ignores the field and
+ * may drop it.
+ *
+ * With `omit`, the leader writes the command without the field. A controller must not keep retrying
+ * the write because the field is missing.
+ *
+ * With `reject`, the write fails with code `unavailable`. Use this for fields that must never be
+ * ignored.
  */
 export type MixedClusterPolicy = "keep" | "omit" | "reject";
 
 export type FieldVersion = readonly [since: number, policy: MixedClusterPolicy];
 
-/** Declares the same fields under several parent paths, as features that must not be ignored. */
+/**
+ * Declares the same fields under several parent paths, with the `reject` policy so that older
+ * servers never ignore them.
+ */
 function declareRequired(
   since: number,
   parents: readonly string[],

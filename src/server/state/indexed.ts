@@ -6,9 +6,9 @@ export interface Indexed<T> {
   readonly index: number;
   readonly value: T;
   /**
-   * The index to report to the client, for reads where Consul reports a table-wide index. It is at
-   * least `index`, which covers only the data that was read. Blocking queries still wake only when
-   * that data changes.
+   * The index to report to the client, for reads where Consul reports a table-wide index. It is
+   * never lower than `index`, which covers only the data that was read. Blocking queries still wait
+   * on `index`, so they wake only when that data changes.
    */
   readonly shown?: number;
   /** True if ACLs removed rows from the value. */

@@ -11,8 +11,8 @@ export const MAX_SNAPSHOT_RECORD_BYTES = 256 * 1024 * 1024;
 /** Rows that a restore loads (about 3 µs each) before it yields to the event loop. */
 export const RESTORE_ROWS_PER_TICK = 500;
 /**
- * Maximum number of catalog removal records (about 300 bytes each). Above it, the oldest are
- * evicted down to `REMOVALS_AFTER_EVICTION`.
+ * Maximum number of catalog removal records, at about 300 bytes each. When the limit is exceeded,
+ * the oldest records are evicted until `REMOVALS_AFTER_EVICTION` remain.
  */
 export const MAX_REMOVALS = 16_384;
 export const REMOVALS_AFTER_EVICTION = 12_288;

@@ -23,11 +23,11 @@ export interface MembershipTransfer {
 }
 
 /**
- * Carries the running cluster's membership over into a restored state: its identity and keys, its
- * nodes and their ACL tokens. Agents hold the matching certificates, tokens and unlock key on their
- * own disks, so the backup's versions would lock them out.
- *
- * Every server runs this when it applies the restore, so it must stay deterministic.
+ * Copies the running cluster's membership into a restored state. Membership consists of the
+ * cluster's identity and keys, its nodes and their ACL tokens. Agents store the matching
+ * certificates, tokens and unlock key on disk, so restoring the values from the backup would lock
+ * the agents out. Every server runs this function when it applies the restore, so it must be
+ * deterministic.
  */
 export function keepMembership(transfer: MembershipTransfer): void {
   const [cluster] = listRows(transfer.current, "clusters");
@@ -50,8 +50,8 @@ export function invalidatesCredentials(current: Tables, restored: Tables): boole
 }
 
 /**
- * Restores the cluster settings that services and networks depend on from the backup, and preserves
- * the running cluster's identity and keys.
+ * Merges the two cluster rows. The settings that services and networks depend on come from the
+ * backup, and the identity and keys come from the running cluster.
  */
 function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
   const [backup = cluster] = listRows(transfer.restored, "clusters");
@@ -68,8 +68,9 @@ function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
 }
 
 /**
- * Replaces the backup's nodes with the current ones. A node gets the labels and availability that
- * it had in the backup; a new machine inherits those of the old node with the same name.
+ * Replaces the backup's nodes with the current nodes. Each node gets the labels and availability
+ * that it had in the backup. A node that is not in the backup inherits them from the backup's node
+ * with the same name.
  */
 function keepNodes(transfer: MembershipTransfer): void {
   const { current, restored, index } = transfer;

@@ -37,11 +37,12 @@ const INDEX_NAMES: { readonly [T in keyof CatalogRows]: TableName } = {
 };
 
 /**
- * Encodes a snapshot from rows in any order, without building the tables. It derives the indexes
- * of blocking queries from the rows, and the caller can raise them to account for deleted rows.
+ * Encodes a snapshot from rows in any order, without building the tables. The builder derives the
+ * blocking query indexes from the rows. The caller can raise those indexes to account for deleted
+ * rows.
  */
 export class SnapshotBuilder {
-  /** Empty tables, which supply the record numbers. */
+  /** Empty tables, used only to look up each table's record type number. */
   readonly #tables = new Tables();
   readonly #writer = new ChunkWriter();
   readonly #indexes = new Map<string, number>();

@@ -4,7 +4,10 @@ import { decodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { SnapshotRecord } from "./snapshot-format.ts";
 import { decodeKv } from "./tables/kv-record.ts";
 
-/** Returns a record's contents as JSON, with binary data in base64. Keys have the API's fields. */
+/**
+ * Returns a record's contents as JSON, with binary data in base64. KV entries use the same field
+ * names as the HTTP API.
+ */
 export function formatSnapshotRecord({ name, body }: SnapshotRecord): JsonValue {
   if (name !== "kv") return toJson(decodeMsgpack(body));
   const entry = decodeKv(body);

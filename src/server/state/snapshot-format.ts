@@ -5,15 +5,16 @@ import { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 import { Tables } from "./tables/tables.ts";
 
 /**
- * The newest snapshot format version. Newer snapshots are rejected. Format 1 covers log versions 0
- * and 1; later formats equal the cluster version at the time of the snapshot.
+ * The newest snapshot format version that this build can read. Newer snapshots are rejected. Format
+ * 1 covers log versions 0 and 1. From format 2 on, the format number is the cluster version at the
+ * time of the snapshot.
  */
 export const SNAPSHOT_FORMAT = LOG_VERSION;
 
 /**
- * Record type numbers are append-only. Tables declare theirs in their definitions, and their
- * records follow the header in table order. A snapshot from a version that predates a table has no
- * records for it.
+ * Record type numbers are append-only. Each table declares its number in its definition. Table
+ * records follow the header, in table order. A snapshot that was written before a table existed has
+ * no records for that table.
  */
 export const HEADER_RECORD = 1;
 /** Record type of a chunk that belongs to a restore in progress. */

@@ -146,8 +146,8 @@ export function recordedVersion(format: number): number {
 }
 
 /**
- * Returns the cluster version recorded in a snapshot, given its first chunk. Returns 0 for a chunk
- * without a valid header, which loading the snapshot will report.
+ * Returns the cluster version recorded in a snapshot, given its first chunk. Returns 0 if the chunk
+ * has no valid header; that error is reported later, when the snapshot is loaded.
  */
 export function getSnapshotClusterVersion(firstChunk: Uint8Array): number {
   try {

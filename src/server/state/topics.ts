@@ -31,8 +31,8 @@ export const TOPIC = {
   /** The most recent creation of a legacy-type management token, normally by ACL bootstrap. */
   aclBootstrap: "bootstrap of access control",
   /**
-   * A swarm node's assignments. Uses `join` to get a flat string, because it is a tree key that is
-   * looked up for every task.
+   * The topic for a swarm node's assignments. It is built with `join`, which produces a flat string
+   * in V8, because the topic is a tree key that is looked up for every task.
    */
   assignments: (nodeId: string): string => ["assignments of ", nodeId].join(""),
   /** Networks that standalone containers can attach to. */

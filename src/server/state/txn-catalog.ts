@@ -23,21 +23,24 @@ export interface TxnTarget {
   /** The target's kind and name, for error messages. */
   readonly what: string;
   /**
-   * If true, a `cas` operation reports no error when its index check passes but the write is
-   * rejected.
+   * If true, a `cas` operation that passes its index check reports no error, even if the store then
+   * rejects the write.
    */
   readonly hidesFaults: boolean;
   /** Returns the result of a `get` operation. */
   find(): { readonly result: TxnResult } | undefined;
-  /** Returns the row whose index a condition is compared with. */
+  /**
+   * Returns the stored row, whose `modifyIndex` is compared with the index in a check-and-set
+   * operation.
+   */
   stored(): { readonly modifyIndex: number } | undefined;
   put(): void;
   remove(): void;
 }
 
 /**
- * Builds the target of a node operation. As in Consul, it reads the node by ID if one is provided,
- * but compares and deletes it by name.
+ * Builds the target of a node operation. As in Consul, reads look up the node by ID if one is
+ * provided, but index checks and deletions look it up by name.
  */
 export function createTxnNodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
   const find = (): CatalogNode | undefined =>

@@ -235,8 +235,8 @@ function runCatalog(verb: CatalogVerb, index: number, target: TxnTarget): readon
 }
 
 /**
- * Writes the target and ignores a rejection, as Consul 1.8.7 does for a `cas` that passed its index
- * check.
+ * Writes the target and ignores any rejection by the store. Consul 1.8.7 does the same for a `cas`
+ * operation that has passed its index check.
  */
 function writeIgnoringRejection(target: TxnTarget): readonly TxnResult[] {
   try {

@@ -124,9 +124,9 @@ export class WatchHub {
 }
 
 /**
- * Collects the items that a read touched, so that the caller can wait for any of them to change.
- * Use one per iteration of a blocking query: read with it, call `wait` in the same tick, and use a
- * new set after waking.
+ * Collects the items that a read accessed, so that the caller can wait for any of them to change.
+ * Each iteration of a blocking query needs a new set. Pass the set to the read, and call `wait` in
+ * the same event-loop tick.
  */
 export class WatchSet {
   #hub: WatchHub | undefined;

@@ -43,8 +43,8 @@ export function parseFloat64(text: string): NumberParseResult<number> {
 }
 
 /**
- * Formats like Go's `strconv.FormatFloat` with `g` and the shortest precision. Uses an exponent if
- * it is below -4 or above 5.
+ * Formats a number like Go's `strconv.FormatFloat` with format `g` and the shortest precision. Uses
+ * scientific notation if the decimal exponent is below -4 or above 5.
  */
 export function formatFloat(value: number): string {
   if (Number.isNaN(value)) return "NaN";

@@ -214,7 +214,10 @@ class Parser {
     return found;
   }
 
-  /** Consumes `char` if it is next. Otherwise resets the position to `otherwise`, if provided. */
+  /**
+   * Consumes `char` if it is the next character. If it is not, moves the position back to the
+   * offset in the `otherwise` parameter, if that is provided.
+   */
   #take(char: string, otherwise?: number): boolean {
     this.#skipSpace();
     const matches = this.#chars[this.#at] === char;

@@ -74,7 +74,10 @@ function Value({ entry }: { readonly entry: Entry }) {
       setDraft(undefined);
       return undefined;
     });
-  /** Reads the key first, because the displayed entry may predate the write being undone. */
+  /**
+   * Restores the key's previous value. It reads the key again first, because the displayed entry
+   * may be older than the write that is being undone.
+   */
   const undo = ({ text: old, written }: UndoState): void =>
     run(async () => {
       const now = (await fetchJson<readonly Entry[]>(buildKeyApiPath(entry.Key))).value[0];

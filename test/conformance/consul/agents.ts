@@ -14,7 +14,10 @@ export interface Agent {
   readonly name: string;
   readonly host: string;
   readonly directory: string;
-  /** `self` for a single server; otherwise `leader`, `f1` or `f2`, as elected at startup. */
+  /**
+   * The agent's role: `self` for a single server, or else `leader`, `f1` or `f2` according to the
+   * first election.
+   */
   role: string;
   process?: RunningProgram;
 }
@@ -57,8 +60,8 @@ export class Agents {
     }
 
     if (this.profile.config["acl"] !== undefined && this.profile.token === undefined) {
-      // The catalog is not readable yet, so poll for "ACL not found", which is only returned once
-      // ACLs are initialized.
+      // Without a token, the catalog cannot be read. Poll for the "ACL not found" error, which the
+      // server returns only after ACLs are initialized.
       const readSelf = async () =>
         (await fetch(`http://${leader.host}:${HTTP_PORT}/v1/acl/token/self?token=unknown`)).text();
       await until("ACLs are initialized", async () => (await readSelf()).includes("ACL not found"));
@@ -94,7 +97,9 @@ export class Agents {
     agent.process = new RunningProgram({ command, args, logFile: join(agent.directory, "log") });
   }
 
-  /** Returns the agent with this role or name; by default the leader or the only server. */
+  /**
+   * Returns the agent with the given role or name. Defaults to the leader, or to the only server.
+   */
   find(roleOrName = this.all.length > 1 ? "leader" : "self"): Agent {
     const agent = this.all.find(({ role, name }) => roleOrName === role || roleOrName === name);
     assert(agent !== undefined, `no agent ${roleOrName}`);

@@ -45,7 +45,7 @@ export class Normalizer {
   readonly #prefix: string;
   readonly #isCluster: boolean;
   readonly #replacements: (readonly [RegExp, string])[];
-  /** UUIDs that the scenario chose, which are compared as they are. */
+  /** UUIDs that are hard-coded in the scenario. They are not normalized. */
   readonly #literals: ReadonlySet<string>;
 
   constructor(agents: readonly Agent[], prefix: string, scenarioSource: string) {
@@ -149,7 +149,10 @@ export class Normalizer {
     );
   }
 
-  /** `field` is the name of the enclosing field, or undefined at the top level. */
+  /**
+   * `field` is the name of the field that contains the value, or `undefined` for the top-level
+   * value.
+   */
   #json(step: Step, value: unknown, field?: string, isRoot = field === undefined): unknown {
     const isIn = (fields: unknown): boolean => Array.isArray(fields) && fields.includes(field);
     if (isIn(step.mask) && value !== null)
@@ -215,7 +218,7 @@ function lowestCreateIndex(value: unknown): number {
   return typeof index === "number" ? index : Number.MAX_SAFE_INTEGER;
 }
 
-/** 0 and 1 mean "no data" to Consul, so they are compared as they are. */
+/** Consul uses the indexes 0 and 1 to mean "no data", so these two values are not normalized. */
 function markIndex(index: number): string | number {
   return Number.isInteger(index) && index > 1 ? mark("idx", index) : index;
 }

@@ -3,7 +3,7 @@ import { isObject } from "../replay/json.ts";
 import { MissingVariableError } from "../replay/suite.ts";
 import type { Step, Variables } from "./scenario.ts";
 
-/** `${name}` or `${name+1}`, unless escaped as `$${name}`. */
+/** Matches a `${name}` or `${name+1}` placeholder, unless it is escaped as `$${name}`. */
 const PLACEHOLDER = /\$(\$\{[^}]*\})|\$\{([A-Za-z_][\w:.]*)([+-]\d+)?\}/g;
 
 /** Builds the HTTP request of a step. Throws MissingVariableError if a placeholder has no value. */

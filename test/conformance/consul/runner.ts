@@ -193,8 +193,8 @@ export class ScenarioRunner {
 }
 
 /**
- * Generates a random prefix. Its length is fixed for each scenario, because some responses depend
- * on the length.
+ * Generates a random prefix. The prefix has the same length in every run of a scenario, because
+ * some responses depend on its length.
  */
 function createPrefix(scenarioId: string): string {
   const stem = scenarioId.replace(/^.*\/|[^a-z0-9]/g, "").slice(0, 12);

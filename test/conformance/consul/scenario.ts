@@ -1,5 +1,5 @@
-// The format of the files in `scenarios/`. In any string, `${name}` is a captured value,
-// `${name+1}` adds to it, and `${p}` is a prefix that is unique to the run of the scenario.
+// Defines the format of the files in `scenarios/`. In any string, `${name}` expands to a captured
+// value, `${name+1}` to that value plus one, and `${p}` to a prefix that is unique to this run.
 import type { IncomingHttpHeaders } from "node:http";
 import type { JsonObject } from "../replay/json.ts";
 
@@ -7,36 +7,42 @@ export interface Scenario {
   readonly title: string;
   /** The kind of agent to run on. Defaults to `dev`. */
   readonly on?: keyof typeof PROFILES;
-  /** Added to the agent's configuration. Scenarios with the same `on` and `config` share agents. */
+  /**
+   * Extra settings for the agent's configuration. Scenarios with the same `on` and `config` share
+   * agents.
+   */
   readonly config?: JsonObject;
-  /** Requires agents that no other scenario has used. */
+  /** If true, the scenario needs agents that no other scenario has used. */
   readonly fresh?: boolean;
   /**
-   * The API path from which to read the scenario's starting Raft index, for scenarios that cannot
-   * write a key to obtain it.
+   * The API path that provides the Raft index at the start of the scenario. Set it if the scenario
+   * cannot get that index by writing a key.
    */
   readonly base?: string;
   /** Requests before and after the steps. Their responses are not compared. */
   readonly setup?: readonly (Step | string)[];
   readonly cleanup?: readonly (Step | string)[];
-  /** May be nested. */
+  /** The scenario's steps. Lists of steps may be nested. */
   readonly steps: readonly Step[];
 }
 
 export interface Step extends RequestFields, ComparisonFields {
   /** Explains the step to the reader. */
   readonly note?: string;
-  /** Starts the request under this name, and expects it to be pending after `settle` ms. */
+  /**
+   * Starts the request in the background under this name. The request must still be pending after
+   * `settle` ms.
+   */
   readonly bg?: string;
   readonly settle?: number;
   /** Waits for the response to the request that `bg` started. */
   readonly await?: string;
   /** Sends the requests concurrently. The responses are compared in any order. */
   readonly parallel?: readonly Step[];
-  /** Sends these lines over a TCP connection, and expects `answers` responses. */
+  /** Sends these lines over a raw TCP connection. `answers` is the expected number of responses. */
   readonly wire?: string | readonly string[];
   readonly answers?: number;
-  /** Stops or starts `node`. */
+  /** Kills, terminates or starts the agent that the `node` field names. */
   readonly op?: "kill" | "term" | "start";
   readonly sleep?: number;
   /** Repeats the request until the condition holds, for at most `within` ms. */
@@ -47,17 +53,17 @@ export interface Step extends RequestFields, ComparisonFields {
 }
 
 interface RequestFields {
-  /** `METHOD PATH`. */
+  /** The request to send, in the form `METHOD PATH`. */
   readonly do?: string;
-  /** Query parameters, which are escaped. */
+  /** Query parameters. The runner URL-encodes them. */
   readonly q?: JsonObject;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Text, JSON, `{ $hex }`, `{ $fill: [text, length] }` or `{ $var }`. */
+  /** The request body: text, JSON, `{ $hex }`, `{ $fill: [text, length] }` or `{ $var }`. */
   readonly body?: unknown;
   readonly chunked?: boolean;
   /** Overrides the profile's token; null sends none. */
   readonly token?: string | null;
-  /** In a cluster: `leader` (the default), `f1` or `f2`. */
+  /** The cluster member that receives the request: `leader` (the default), `f1` or `f2`. */
   readonly node?: string;
   readonly timeout?: number;
 }
@@ -70,20 +76,26 @@ interface ComparisonFields {
   readonly time?: readonly [number, number];
   /** Keeps only the list items that contain the scenario's prefix, or this text. */
   readonly mine?: boolean | string;
-  /** JSON fields to keep, to leave out, and to compare by type only. */
+  /**
+   * These lists name the JSON fields to keep, the fields to omit, and the fields to compare only by
+   * type.
+   */
   readonly pick?: readonly string[];
   readonly omit?: readonly string[];
   readonly mask?: readonly string[];
   /** Sorts the top-level list (true), every list (`deep`), or the lists in these fields. */
   readonly unordered?: boolean | "deep" | readonly string[];
-  /** Accepts any X-Consul-Index, or any X-Consul-LastContact. */
+  /**
+   * These flags accept any value in the X-Consul-Index and X-Consul-LastContact headers,
+   * respectively.
+   */
   readonly idx?: "any";
   readonly contact?: "any";
   /** JSON fields that hold Raft indexes, besides CreateIndex and ModifyIndex. */
   readonly idxKeys?: readonly string[];
   /**
-   * Compares only keys and types, without descending into the fields listed in `open`. With
-   * `count`, also compares the length of those fields.
+   * Compares only the keys and value types of the response. Fields listed in `open` are not
+   * inspected, except that their length is compared if `count` is set.
    */
   readonly shape?: boolean;
   readonly open?: readonly string[];
@@ -114,7 +126,7 @@ export interface Profile {
   readonly dev: boolean;
   readonly servers: number;
   readonly config: JsonObject;
-  /** Sent with every request that has no token of its own. */
+  /** The default token for requests that do not specify one. */
   readonly token?: string;
 }
 

@@ -24,7 +24,7 @@ interface Shell {
 
 const TOOLS = ["kubectl", "helm"];
 const STEP_TIMEOUT_MS = 120_000;
-/** After one timeout, the other steps of a scenario are likely to time out too. */
+/** After one step times out, the remaining steps of the scenario are likely to time out too. */
 const TIMEOUT_AFTER_TIMEOUT_MS = 10_000;
 const SETUP: Step = {
   line: 0,
@@ -81,7 +81,10 @@ function prepareShell({ name, files }: Scenario, { kubeconfig, namespace }: RunO
   return { prefix: namespace === undefined ? [] : ["ip", "netns", "exec", namespace], cwd, env };
 }
 
-/** Returns the reason for a failure with the end of the output, or `undefined` on success. */
+/**
+ * Runs a step and returns `undefined` if it succeeds. On failure, returns the reason followed by
+ * the last lines of output.
+ */
 async function runStep(step: Step, shell: Shell, deadline: number): Promise<string | undefined> {
   const timeoutMs = deadline - performance.now();
   for (;;) {
@@ -95,7 +98,10 @@ async function runStep(step: Step, shell: Shell, deadline: number): Promise<stri
   }
 }
 
-/** Runs a command in its own process group, which ends with it. A timeout gives status `null`. */
+/**
+ * Runs a command in its own process group, and kills the group when the command exits. The status
+ * is `null` if the command times out.
+ */
 function runCommand(
   command: string,
   { prefix, cwd, env }: Shell,

@@ -7,7 +7,7 @@ export const SUITE_DIRECTORY = fileURLToPath(new URL(".", import.meta.url));
 /** A scenario file. README.md describes the format. */
 export interface Scenario {
   readonly name: string;
-  /** Whether it must run while no other scenario does. */
+  /** True if the scenario must not run concurrently with other scenarios. */
   readonly isExclusive: boolean;
   readonly steps: readonly Step[];
   readonly cleanup: readonly string[];

@@ -19,11 +19,17 @@ export interface SendOptions
   /** Sends the body in two chunks, without a Content-Length. */
   readonly chunked?: boolean | undefined;
   readonly timeoutMs: number;
-  /** The response never ends: return what has arrived when the timeout expires. */
+  /**
+   * If true, the response is an endless stream, so the data received before the timeout is
+   * returned.
+   */
   readonly endless?: boolean;
 }
 
-/** Sends one request. Network errors and timeouts are returned, since they are compared too. */
+/**
+ * Sends one request. Network errors and timeouts are returned as results, because the suite also
+ * compares them with the recording.
+ */
 export function send({
   body,
   chunked,

@@ -17,7 +17,10 @@ export async function pollUntil<T>(
   }
 }
 
-/** Evaluates a scenario's condition. It may throw while the expected data is still missing. */
+/**
+ * Evaluates a scenario's condition. The condition may throw while the expected data is still
+ * missing.
+ */
 export function holds(condition: () => unknown): boolean {
   try {
     return Boolean(condition());

@@ -55,7 +55,7 @@ interface KnownDifference {
   readonly reason: string;
   /** Step numbers, counted from 1, by `SUITE/AREA/NAME`. */
   readonly steps: Readonly<Record<string, readonly number[]>>;
-  /** The steps depend on timing, and sometimes match the recording. */
+  /** True if the steps depend on timing and therefore sometimes match the recording. */
   readonly intermittent?: boolean;
 }
 

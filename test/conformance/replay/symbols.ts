@@ -1,14 +1,16 @@
-// IDs, indexes and addresses differ from run to run. A normalizer wraps each of them in a marker,
-// and a recording holds a numbered symbol such as `<uuid:2>` in its place. During a replay, each
-// symbol is bound to the first value seen for it, and must stand for that value from then on.
+// IDs, indexes and addresses differ from run to run. A normalizer wraps each such value in a
+// marker, and the recording stores a numbered symbol such as `<uuid:2>` in place of the value.
+// During a replay, each symbol is bound to the first value it matches, and later occurrences must
+// match the same value.
 import { mapStrings } from "./json.ts";
 
 const MARKER = /\uE000([\w/]+)=([^\uE001]*)\uE001/g;
 const SYMBOL = /<((?:idx|uuid|hash|id|hex|digest|secret|key|addr|ver)(?:\/12)?):(\d+|old)>/g;
 
 /**
- * Wraps a volatile value. Most kinds are compared by identity, and `KIND/12` is the short form of
- * `KIND`. Two are ordered: `idx` is a Raft index, and `ver` is `OBJECT:VERSION` of a Swarm object.
+ * Wraps a value that varies between runs in a marker. Most kinds are compared for equality, and
+ * `KIND/12` is the 12-character form of `KIND`. Two kinds are compared by order: `idx` is a Raft
+ * index, and `ver` is the `OBJECT:VERSION` of a Swarm object.
  */
 export function mark(kind: string, value: string | number): string {
   return `\uE000${kind}=${value}\uE001`;
@@ -63,12 +65,17 @@ export class Bindings {
   readonly #bindings: Binding[] = [];
   readonly #baseIndex: number;
 
-  /** `baseIndex` is the last Raft index before the scenario; `<idx:old>` is at most that. */
+  /**
+   * `baseIndex` is the last Raft index before the scenario starts. `<idx:old>` matches any index up
+   * to `baseIndex`.
+   */
   constructor(baseIndex = 0) {
     this.#baseIndex = baseIndex;
   }
 
-  /** Reports whether the two strings match, and binds the symbols that were still free. */
+  /**
+   * Reports whether the two strings match. Unbound symbols are bound to the values that they match.
+   */
   matchText(expected: string, actual: string): boolean {
     if (eraseText(expected) !== eraseText(actual)) return false;
     const markers = [...actual.matchAll(MARKER)];
@@ -88,7 +95,10 @@ export class Bindings {
     return matched;
   }
 
-  /** Makes markers readable: each shows its value, and its symbol if it is bound to one. */
+  /**
+   * Formats markers for display. Each marker is replaced with its value, plus the bound symbol if
+   * there is one.
+   */
   render(value: unknown): unknown {
     const show = (_marker: string, kind: string, text: string): string => {
       const bound = this.#bindings.find(

@@ -10,7 +10,7 @@ export interface CliOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
   readonly stdin?: string | undefined;
   readonly timeoutMs: number;
-  /** The command never exits: return its output when the timeout expires. */
+  /** If true, the command never exits, so its output is returned when the timeout expires. */
   readonly endless?: boolean;
 }
 

@@ -27,7 +27,10 @@ const IMAGE_COMMANDS = {
   "idle:3": IDLE_COMMAND,
 };
 
-/** Returns what this machine lacks to replay the recordings, or undefined. */
+/**
+ * Returns the missing prerequisite for replaying the recordings, or `undefined` if nothing is
+ * missing.
+ */
 export function findMissingRequirement(): string | undefined {
   const hasDocker =
     existsSync(DOCKERD) &&

@@ -35,10 +35,12 @@ const VOLATILE = new RegExp(
 );
 
 export interface NormalizerOptions {
-  /** Fixed texts of this run, such as the kernel version, with their placeholders. */
+  /**
+   * Maps strings that are specific to this run, such as the kernel version, to their placeholders.
+   */
   readonly replacements: ReadonlyMap<string, string>;
   readonly hostNamesByAddress: ReadonlyMap<string, string>;
-  /** Addresses and IDs that appear in this text are compared as they are. */
+  /** The scenario's source text. Addresses and IDs that appear in it are not normalized. */
   readonly scenarioText: string;
 }
 
@@ -164,7 +166,8 @@ export class Normalizer {
         Value: this.#json(item, step, path === "" ? key : `${path}.${key}`, owner),
       };
     });
-    // Keys that are IDs or addresses become list items, so that their symbols can be bound.
+    // Convert entries whose key is an ID or address to list items, because symbols can only be
+    // bound in values.
     const volatile = fields.filter(({ Key }) => hasMarker(Key));
     const stable = Object.fromEntries(
       fields.filter(({ Key }) => !hasMarker(Key)).map(({ Key, Value }) => [Key, Value]),
@@ -180,7 +183,8 @@ export class Normalizer {
     text = text.replace(/(?<=by the following services?: )[\w-]+(?:, [\w-]+)+/g, (names) =>
       names.split(", ").sort().join(", "),
     );
-    // The docker CLI omits the line break here.
+    // The docker CLI prints no line break between an ID and the error that follows, so insert a
+    // space.
     text = text.replace(/([0-9a-z]{25})(?=Failed to )/g, "$1 ");
     return text.replace(VOLATILE, (match: string, ...rest: unknown[]) => {
       const groups = rest.at(-1) as JsonObject;
@@ -239,7 +243,10 @@ export function pickPaths(json: unknown, paths: string | readonly string[] | und
     );
 }
 
-/** Keeps the last state of each progress line, which the CLI reprints on every change. */
+/**
+ * Keeps only the final version of each progress line, because the CLI reprints the line on every
+ * change.
+ */
 function keepFinalProgress(lines: readonly string[]): readonly string[] {
   if (!lines.some((line) => line.startsWith("overall progress:"))) return lines;
   const latest = new Map<string, string>();

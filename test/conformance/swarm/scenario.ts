@@ -1,6 +1,6 @@
-// The format of the files in `scenarios/`. In a step, `${name}` is a saved value and `${name+1}`
-// adds to it. `${ip:h2}`, `${token:worker}` and `${ct:web.1}` (the running container of that task)
-// are looked up when the step runs.
+// Defines the format of the files in `scenarios/`. In a step, `${name}` expands to a saved value
+// and `${name+1}` to that value plus one. `${ip:h2}`, `${token:worker}` and `${ct:web.1}` (the
+// running container of task web.1) are looked up when the step runs.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Response } from "../replay/http.ts";
@@ -10,28 +10,37 @@ export interface Scenario {
   readonly title: string;
   /** The number of hosts, named h1, h2 and so on. Defaults to 1. */
   readonly hosts?: number;
-  /** False leaves the hosts outside any swarm. Otherwise h1 leads a new one. */
+  /**
+   * If false, the hosts are not part of a swarm. By default, a new swarm is created with h1 as its
+   * leader.
+   */
   readonly swarm?: boolean;
   readonly managers?: number;
-  /** Requires hosts that no other scenario has used or will use. */
+  /** If true, the scenario needs dedicated hosts that no other scenario uses before or after it. */
   readonly fresh?: boolean;
   /**
    * Files to write to the CLI's working directory, in addition to the files in the directory named
    * after the scenario.
    */
   readonly files?: Readonly<Record<string, string>>;
-  /** May be nested. A string is short for `do`, `up` or `event`. */
+  /**
+   * The scenario's steps. Lists may be nested, and a string is shorthand for a `do`, `up` or
+   * `event` step.
+   */
   readonly steps: readonly (Step | string)[];
 }
 
 export interface Step {
-  /** `docker ARGS…` or `METHOD PATH`, on h1 unless prefixed with a host as in `h2: `. */
+  /**
+   * The command to run, as `docker ARGS…` or `METHOD PATH`. It runs on h1 unless it has a host
+   * prefix such as `h2: `.
+   */
   readonly do?: string;
   /** Runs a command like `do`, but records only whether the `until` condition was met. */
   readonly wait?: string;
   /** Waits until all replicas of this service are running. */
   readonly up?: string;
-  /** `kill`, `start`, `restart`, `cut` or `heal`, followed by a host. */
+  /** A host event: `kill`, `start`, `restart`, `cut` or `heal`, followed by the host's name. */
   readonly event?: string;
   /** `bg` starts the command under a name, and a later step's `end` records its result. */
   readonly bg?: string;
@@ -44,21 +53,30 @@ export interface Step {
   readonly stdin?: string;
   readonly env?: Readonly<Record<string, string>>;
 
-  /** All durations are in seconds. `ends` stops a command that would run forever. */
+  /**
+   * All durations are in seconds. `ends` is the time after which a command that never exits is
+   * stopped.
+   */
   readonly sleep?: number;
   readonly timeout?: number;
   readonly ends?: number;
-  /** Repeats the step until the condition holds, for at most `within`. */
+  /** Repeats the step until the condition holds, for at most `within` seconds. */
   readonly until?: RegExp | ((result: Result) => unknown);
   readonly within?: number;
-  /** Saves the output under a name, or parts of it by JSON path or by regular expression. */
+  /**
+   * A string saves the whole output under that name. A map saves parts of the output, each selected
+   * by a JSON path or regular expression.
+   */
   readonly save?: string | Readonly<Record<string, string | RegExp>>;
 
   /** Compares only these JSON paths. */
   readonly pick?: string | readonly string[];
   /** Ignores the order of the lines, rows or top-level list (true), or of these JSON fields. */
   readonly sort?: boolean | string | readonly string[];
-  /** JSON fields, columns or `Field:` lines whose value is not compared, each with the reason. */
+  /**
+   * Maps each JSON field, column or `Field:` line that is excluded from the comparison to the
+   * reason for excluding it.
+   */
   readonly mask?: Readonly<Record<string, string>>;
 }
 

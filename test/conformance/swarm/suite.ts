@@ -12,7 +12,10 @@ const SHARDS = {
   nodes: ["node", "managers"],
 };
 
-/** Defines a test for each scenario of a shard. `swarm` has every area that is not listed above. */
+/**
+ * Defines a test for each scenario in a shard. The `swarm` shard contains every area that `SHARDS`
+ * does not list.
+ */
 export async function defineSwarmTests(shard: keyof typeof SHARDS | "swarm"): Promise<void> {
   const findShard = (id: string): string =>
     Object.entries(SHARDS).find(([, areas]) => areas.includes(id.replace(/\/.*/, "")))?.[0] ??

@@ -21,8 +21,8 @@ describe("a client agent", { timeout: 400_000 }, () => {
   let folder: string;
 
   before(async () => {
-    // Servers are killed one by one. A server that restarts slowly on a busy machine must still be
-    // a voter when the next one is killed.
+    // The tests kill servers one at a time. Disable dead server cleanup, so that a server that
+    // restarts slowly is still a voter when the next server is killed.
     cluster = await Cluster.form({
       servers: 3,
       config: { ...SETTINGS, autopilot: { cleanup_dead_servers: false } },
@@ -157,7 +157,7 @@ describe("a client agent", { timeout: 400_000 }, () => {
     }
   });
 
-  it("turns critical and loses its sessions when killed, and is deregistered when it leaves", async () => {
+  it("is marked critical and loses its sessions when killed, and is deregistered when it leaves", async () => {
     const [first] = cluster.servers;
     assert(first !== undefined);
     await holdKey(client, "held/again");
@@ -174,7 +174,8 @@ describe("a client agent", { timeout: 400_000 }, () => {
       "the client rejoins automatically",
       async () => (await getSerfHealth(first)).get("c1") === "passing",
     );
-    // it rejoins the gossip pool before startup completes
+    // The client rejoins the gossip pool before startup completes, so wait before sending the
+    // signal.
     await until("the client has installed its signal handlers", () => starts() > before);
     assert.equal(await client.stop(), 0);
     await until("the client is deregistered", async () => !(await getSerfHealth(first)).has("c1"));

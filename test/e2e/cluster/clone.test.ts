@@ -8,7 +8,7 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 describe("a client that is cloned with its node ID", () => {
-  it("is rejected while the original runs, and takes over once it has left", {
+  it("is rejected while the original client runs, and takes over after the original has left", {
     timeout: 240_000,
   }, async () => {
     await using cluster = await Cluster.form({ servers: 1, config: { engine: "none" } });

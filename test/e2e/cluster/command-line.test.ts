@@ -18,7 +18,8 @@ interface ExitResult {
 /** A CLI subprocess whose output can be inspected while it runs. */
 class CliProcess {
   /**
-   * Running subprocesses. One left behind by a failed test would keep this process from exiting.
+   * The subprocesses that are still running. If a failed test left one behind, this process could
+   * not exit.
    */
   static readonly #running = new Set<CliProcess>();
 
@@ -147,8 +148,8 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
 
   it("enforces the semaphore limit", async () => {
     const file = join(folder, "seats");
-    // The first holder waits for a second, so that two overlap and a third admitted too early would
-    // be detected.
+    // The first holder waits until a second holder has entered. This guarantees an overlap, so the
+    // test would detect a third holder that is admitted too early.
     const second = `until [ $(grep -c in ${file}) -ge 2 ]; do sleep 0.05; done`;
     const runs = Array.from({ length: 3 }, () =>
       kvorum(

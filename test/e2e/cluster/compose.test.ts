@@ -52,7 +52,7 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     depends_on: { migrate: { condition: "service_completed_successfully" } },
   };
 
-  it("runs a job once for each change, before the service that waits for it", async () => {
+  it("runs a job once per change, before starting the service that depends on the job", async () => {
     const release = (version: number) =>
       define("order", {
         services: {
@@ -135,7 +135,7 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     assert.deepEqual(await listNames("secret", "rotate"), []);
   });
 
-  it("changes nothing, and names the line, if the leader rejects one service", async () => {
+  it("changes nothing and reports the line number if the leader rejects one service", async () => {
     const invalid = shell("true", { deploy: { placement: { constraints: ["nonsense"] } } });
     const compose = define("reject", { services: { a: shell("true"), b: invalid } });
     const stack = run("stack", "deploy", "-c", join(directory, "reject.yaml"), "reject");

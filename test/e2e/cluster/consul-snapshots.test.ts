@@ -17,7 +17,10 @@ const MANIFEST = JSON.parse(String(readFixture("manifest.json"))) as Record<
   RecordedSnapshot
 >;
 
-/** Sorts lists and fields, and drops the index at which Consul upgraded a legacy token. */
+/**
+ * Sorts lists and fields. Omits the `ModifyIndex` of legacy tokens, which changes when Consul
+ * upgrades them.
+ */
 function normalize(value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item) => JSON.stringify(normalize(item))).sort();
   if (typeof value !== "object" || value === null) return value;
@@ -30,7 +33,7 @@ function normalize(value: unknown): unknown {
 
 describe("restoring a snapshot of Consul 1.8.7", () => {
   for (const [name, { file, config, answers }] of Object.entries(MANIFEST)) {
-    it(`gives Consul's responses for ${name}, also after a damaged upload and a restart`, async () => {
+    it(`returns the same responses as Consul for ${name}, even after a corrupt upload and a restart`, async () => {
       await using cluster = await Cluster.plan({
         servers: 1,
         config: { ...config, bootstrap: true },

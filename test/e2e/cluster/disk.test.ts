@@ -41,7 +41,8 @@ describe("a full disk", { timeout: 400_000 }, () => {
     await until(
       "writes succeed again",
       async () => {
-        if (!server.running) server.start(); // exiting with a clear error is also acceptable
+        // It is also acceptable for the server to exit with a clear error.
+        if (!server.running) server.start();
         return (await server.api.request("PUT", "/v1/kv/room", { body: "again" })).status === 200;
       },
       90_000,
@@ -71,7 +72,7 @@ describe("a full disk", { timeout: 400_000 }, () => {
     await until(
       "all servers are voters again",
       async () => {
-        // it may exit with an error at any time
+        // The server with the full disk may exit with an error at any time.
         for (const server of cluster.servers) if (!server.running) server.start();
         await cluster.waitForVoters(2_000);
         return true;

@@ -24,7 +24,10 @@ const NETWORK = {
   driverOptions: { "com.docker.network.driver.overlay.vxlanid_list": "7" },
 } as unknown as NetworkRow;
 
-/** Makes an overlay follow a cluster that has one network and allocates the node's address. */
+/**
+ * Connects the overlay to a fake cluster. The cluster has one network and allocates an address for
+ * the node.
+ */
 function followFakeCluster(scope: Scope, overlay: Overlay): void {
   let index = 1;
   let networks: NodeNetworks["networks"] = [];
@@ -55,7 +58,10 @@ function followFakeCluster(scope: Scope, overlay: Overlay): void {
   });
 }
 
-/** Starts a namespace on the network's bridge that serves its name on `port`. */
+/**
+ * Creates a network namespace on the bridge and starts a server in it. The server listens on `port`
+ * and responds with the task's name.
+ */
 function startTask(name: string, address: string, port: number): TrafficTask {
   shell(`
     ip netns add ${name}; mkdir /run/${name}; printf ${name} > /run/${name}/index.html
@@ -106,7 +112,7 @@ inNamespace("endpoints work in the kernel", { file: import.meta.url, tools: ["bu
     });
     after(() => scope[Symbol.asyncDispose]());
 
-    it("maps its port for tasks, including a task itself, and for the host", async () => {
+    it("is reachable at its virtual IP from the host and from tasks, including its own backends", async () => {
       assert.equal(await collect("a", VIRTUAL_IP), "----");
       await set(tasks);
       assert.equal(await collect("a", VIRTUAL_IP), "aabb");
@@ -118,12 +124,12 @@ inNamespace("endpoints work in the kernel", { file: import.meta.url, tools: ["bu
       assert.equal(await collect("host", "127.0.0.1:30080"), "aabb");
     });
 
-    it("keeps a client on one task if it is sticky", async () => {
+    it("routes a client to the same task when session affinity is enabled", async () => {
       await set(tasks, true);
       assert.match(await collect("b", VIRTUAL_IP), /^(aaaa|bbbb)$/);
     });
 
-    it("restores a deleted link, and leaves the network with the last endpoint", async () => {
+    it("restores a deleted link, and detaches the node from the network when the last endpoint is removed", async () => {
       shell("ip link del kvh7");
       await until("the link is back", () => shell("ip route").includes("10.96.0.0"));
       assert.match(await collect("host", "127.0.0.1:30080"), /^(aaaa|bbbb)$/);

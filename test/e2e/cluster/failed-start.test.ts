@@ -139,7 +139,8 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     });
     await server.stop();
     cpSync(server.dataDir, original, { recursive: true });
-    // Each start below would also rotate the key and change the node ID if it succeeded.
+    // A successful start in the tests below would rotate the key and change the node ID, so
+    // unwanted writes would be visible.
     writeFileSync(
       keyFile,
       `${randomBytes(32).toString("base64")}\n${readFileSync(keyFile, "utf8")}`,
@@ -152,7 +153,7 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
   });
 
   for (const [name, failure] of Object.entries(FAILURES)) {
-    it(`names the cause and changes nothing on disk: ${name}`, async (t) => {
+    it(`reports the cause and changes nothing on disk: ${name}`, async (t) => {
       resetDataDir();
       damage(failure);
       if (failure.occupiedPort !== undefined) {
@@ -176,7 +177,7 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     });
   }
 
-  it("leaves every file to the directory's owner when root runs a recovery", async (t) => {
+  it("keeps all files owned by the directory's owner when root runs a recovery", async (t) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root");
     resetDataDir();
     const paths = (): readonly string[] =>

@@ -154,7 +154,7 @@ inNamespace(
         return traffic;
       }
 
-      it("switches to the kernel path when forwarding is enabled after the agent's start", async () => {
+      it("switches to kernel forwarding when IP forwarding is enabled after the agent starts", async () => {
         shell("sysctl -qw net.ipv4.ip_forward=0");
         const traffic = await startAgent();
         assert.equal(await traffic.path(), "agent");
@@ -242,7 +242,7 @@ inNamespace(
         assert.equal(counters(), counted, "the chain was not rewritten");
       });
 
-      it("admits the configured networks, and removes the rules of a path that is no longer used", async () => {
+      it("allows the configured CIDRs, and removes the kernel forwarding rules when the agent proxies traffic", async () => {
         await startAgent({ path: "agent", allowedCidrs: ["10.9.1.7/24"] });
         await until("the port is open", () => connects("client", "10.9.1.1", 40001));
         assert.doesNotMatch(rules(), /KVORUM-(PORT|PUBLISH|FORWARD)/);

@@ -67,8 +67,8 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
     await leader.api.put("watched", "one");
     let last = "one";
     for (const mode of ["", "&stale"]) {
-      // A stale read may predate the last write, and its index would end the blocking query
-      // immediately.
+      // Wait for the follower to apply the last write. Otherwise a stale read could return an old
+      // index, and the blocking query would return immediately.
       const before = await until("the follower has applied the write", async () => {
         const answer = await follower.api.request("GET", `/v1/kv/watched?raw${mode}`);
         return answer.body.toString() === last && answer;

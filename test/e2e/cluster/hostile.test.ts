@@ -164,7 +164,7 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
     await sendRaw(server, RPC, Buffer.alloc(100_000, 0xff));
     await sendRaw(server, RPC, Buffer.alloc(100_000, 0));
     await sendRaw(server, RPC, Buffer.from("GET / HTTP/1.1\r\n\r\n"));
-    // Each protocol byte that Consul servers accept, followed by an implausible length.
+    // Send each protocol byte that Consul servers accept, followed by an implausibly large length.
     for (let first = 0; first < 10; first++)
       await sendRaw(
         server,
@@ -215,8 +215,8 @@ async function sendRaw(server: ServerProcess, port: number, bytes: Uint8Array): 
 }
 
 /**
- * Waits until the server has read all data sent so far. Its event loop polls every socket between
- * two of these responses.
+ * Waits until the server has read all data sent so far. It makes several sequential requests,
+ * because the server polls every socket between two responses.
  */
 async function waitUntilRead(server: ServerProcess): Promise<void> {
   for (let n = 0; n < 5; n++) assert.equal(await server.api.get("alive"), "yes");

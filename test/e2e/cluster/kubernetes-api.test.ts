@@ -35,7 +35,7 @@ async function isListening({ address }: ServerProcess): Promise<boolean> {
 }
 
 describe("Kubernetes API of real servers", { timeout: 300_000 }, () => {
-  it("opens on request, and a watch survives a killed leader", async () => {
+  it("starts listening when credentials are requested, and keeps a watch open when the leader is killed", async () => {
     await using cluster = await Cluster.form({ servers: 3 });
     const leader = await cluster.leader();
     const [follower, other] = cluster.servers.filter((server) => server !== leader);
@@ -71,7 +71,7 @@ describe("Kubernetes API of real servers", { timeout: 300_000 }, () => {
     );
   });
 
-  it("limits ACL tokens to their namespaces, and requires the host rule", async () => {
+  it("limits ACL tokens to their namespaces and enforces the host ACL rule", async () => {
     const tokens = { master: MANAGEMENT_TOKEN, agent: MANAGEMENT_TOKEN };
     const acl = { enabled: true, default_policy: "deny", tokens };
     await using cluster = await Cluster.plan({ servers: 1, config: { acl, bootstrap: true } });

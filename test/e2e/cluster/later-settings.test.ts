@@ -43,7 +43,7 @@ async function startAgent(t: TestContext, config: Record<string, unknown>): Prom
 }
 
 describe("settings of current Consul", () => {
-  it("uses the DNS token and the registration token only for their purposes", async (t) => {
+  it("uses the DNS token only for DNS, and the registration token only for registration", async (t) => {
     const { api, address } = await startAgent(t, {
       acl: {
         enabled: true,
@@ -78,7 +78,7 @@ describe("settings of current Consul", () => {
     assert.equal(await listServices(), "{}");
   });
 
-  it("reloads a changed file by itself, and then enforces its request limits", async (t) => {
+  it("reloads a changed configuration file automatically and enforces the new request limits", async (t) => {
     const server = await startAgent(t, {
       auto_reload_config: true,
       telemetry: { enable_host_metrics: true },

@@ -11,7 +11,7 @@ import { Operator, usesKeyFile } from "./lockout/operator.ts";
 
 const SEED = Number(process.env["KVORUM_TEST_SEED"] ?? 1);
 const STEPS = Number(process.env["KVORUM_TEST_STEPS"] ?? 16);
-/** One step in this many is followed immediately by `kill -9`. */
+/** On average, one in this many steps is followed immediately by `kill -9`. */
 const CRASH_ODDS = 4;
 
 type Pick = <T>(items: readonly T[]) => T;
@@ -94,7 +94,8 @@ const STEP_TABLE: Readonly<Record<string, Step>> = {
 };
 
 /**
- * Picks among the possible steps that have run least often, so that short runs cover most of them.
+ * Picks one of the least frequently run steps that are currently possible, so that even short runs
+ * cover most steps.
  */
 function chooseStep(
   operator: Operator,

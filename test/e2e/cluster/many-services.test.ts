@@ -133,7 +133,7 @@ describe(`an agent with ${SERVICES} services and ${SERVICES * CHECKS} checks`, {
     await waitForCatalog("75 services, 0 passing, 25 warning, 350 critical");
   });
 
-  it("re-registers services that the catalog lost while it was down, but not deregistered ones", async () => {
+  it("re-registers services that the catalog lost while the agent was down, unless they were deregistered", async () => {
     await agent.kill();
     assert.equal(
       (

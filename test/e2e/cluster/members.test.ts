@@ -220,7 +220,7 @@ describe("all servers", { timeout: 400_000 }, () => {
     assert.equal(peers.length, 3);
   });
 
-  it("preserve the data on the last voter when they leave one by one", async () => {
+  it("preserve the data on the last remaining voter when they leave one at a time", async () => {
     await using cluster = await Cluster.form({ servers: 2, config: SETTINGS });
     const [first, last] = cluster.servers;
     assert(first !== undefined && last !== undefined);

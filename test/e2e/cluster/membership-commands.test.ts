@@ -24,7 +24,8 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
         directory: join(directory, String(number)),
         env,
       });
-    // An unreachable engine delays the end of `swarm init` far beyond the agent's restart.
+    // Give h1 an unreachable Docker Engine, so that `swarm init` finishes long after the agent has
+    // restarted.
     [h1, h2, h3] = [create(1, { DOCKER_HOST: `tcp://${network}.1:2375` }), create(2), create(3)];
     h1.settings = {};
     await Promise.all([h1, h2, h3].map((machine) => machine.start()));
@@ -76,7 +77,7 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
     await h2.run(["swarm", "leave", "--force"]);
   });
 
-  it("prints an unlock key that opens the disk after an immediate crash", async () => {
+  it("prints an unlock key that decrypts the data directory even if the agent crashes immediately", async () => {
     unlockKey = findUnlockKey(
       await h1.run(["swarm", "init", "--listen-addr", h1.address, "--autolock"]),
     );

@@ -28,8 +28,8 @@ const run = promisify(execFile);
 
 const KEY = Buffer.alloc(32, 7).toString("base64");
 /**
- * Faster than the LAN defaults, so that failures are detected in about three seconds. Both Kvorum
- * and Consul accept these settings.
+ * These timings are faster than the LAN defaults, so failures are detected in about three seconds.
+ * Both Kvorum and Consul accept them.
  */
 const SETTINGS = {
   encrypt: KEY,
@@ -145,8 +145,8 @@ class MixedPool implements AsyncDisposable {
   }
 
   /**
-   * Waits until every member in `by` (default: all others) reports `status` for every member in
-   * `whom`.
+   * Waits until each member listed in `by` reports `status` for each member listed in `whom`. By
+   * default, `by` is every member that is not in `whom`.
    */
   async waitForStatus(
     whom: readonly Name[],
@@ -370,8 +370,8 @@ describe("a gossip pool of Kvorum, Consul and Serf agents on separate hosts", {
     pool.network.setPacketLoss(0.2);
     const ours = (["s1", "s2", "s3", "k1"] as const).map((name) => pool.agent(name));
     await waitForCounterIncrease(ours, "memberlist.probeNode", 8);
-    // Each member retransmits an event about four times. At this loss rate one in 40 members misses
-    // it, so fire five events.
+    // Each member retransmits an event about four times. At this loss rate, a member misses one
+    // event in 40, so fire five events and require at least one to arrive.
     for (let event = 0; event < 5; event++)
       await pool
         .agent("k1")

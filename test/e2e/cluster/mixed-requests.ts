@@ -4,8 +4,8 @@ import type { Api } from "../../support/api.ts";
 const MISSING_ID = "00000000-0000-4000-8000-00000000dead";
 
 /**
- * Sends an agent a request for each RPC method that clients of the oldest release use, and checks
- * the status. The agent and its servers may be of different versions.
+ * Exercises every RPC method that clients of the oldest release use, by sending requests to an
+ * agent and checking each status. The agent and its servers may run different versions.
  */
 export async function checkRequests(api: Api, node: string): Promise<void> {
   const send = async (

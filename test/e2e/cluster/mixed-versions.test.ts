@@ -18,11 +18,12 @@ import {
 } from "./upgrade-support.ts";
 import { Writers } from "./writers.ts";
 
-/** A short log makes a server that was down catch up by snapshot. */
+/** Retain few log entries, so that a server that was down must catch up from a snapshot. */
 const CONFIG = {
   raft_snapshot_threshold: 30,
   raft_trailing_logs: 5,
-  // The scenario chooses the leader; a busy machine should not cause elections.
+  // The scenario chooses the leader itself, so use timeouts that prevent spurious elections on a
+  // busy machine.
   performance: { raft_multiplier: 3 },
   autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
 };
@@ -173,7 +174,8 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   assert.equal(cluster.running.length, 3);
   assert.deepEqual(cluster.servers.map(readFormat), [1, 1, 1]);
 
-  // The old build still opens a data directory that the new build has led.
+  // The old build must still open the data directory of a server that was leader while running the
+  // new build.
   await scenario.restart(upgraded, old);
 }
 

@@ -100,8 +100,8 @@ inNamespace(
 
       async function restartAgent(whileStopped = ":"): Promise<Overlay | undefined> {
         await scope[Symbol.asyncDispose]();
-        // The placeholder process left by a stopping agent must be listening before the next agent
-        // can stop it.
+        // A stopping agent leaves a placeholder process on the plugin socket. Wait until that
+        // process is listening, because the next agent cannot stop it earlier.
         if (log.length > 0)
           await until(
             "the placeholder process is listening",

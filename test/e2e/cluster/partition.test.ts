@@ -32,8 +32,9 @@ describe("a network partition", { timeout: 400_000 }, () => {
   before(async () => {
     if (missing !== undefined) return;
     network = new Network(3);
-    // On a slow machine a server can be unreachable for over ten seconds. Autopilot would remove
-    // it, leaving two servers that cannot tolerate another failure.
+    // Disable dead server cleanup. On a slow machine, a server can be unreachable for over ten
+    // seconds, and autopilot would remove it. The two remaining servers could not tolerate another
+    // failure.
     cluster = await Cluster.form({
       servers: 3,
       places: network.hosts,
@@ -115,7 +116,7 @@ describe("a network partition", { timeout: 400_000 }, () => {
     async () => {
       const leader = await cluster.leader();
       const at = cluster.servers.indexOf(leader);
-      // The leader's messages arrive, but it receives none.
+      // Block one direction only: the leader can send messages but cannot receive any.
       for (const other of cluster.servers.keys()) if (other !== at) network.cutOneWay(other, at);
       const others = cluster.servers.filter((server) => server !== leader);
       await until(

@@ -12,7 +12,10 @@ const PYTHON = "/usr/bin/python3";
 const SCRIPT = join(dirname(fileURLToPath(import.meta.url)), "python.py");
 const run = promisify(execFile);
 
-/** Expected output of each script step. It is the same for Consul 1.8.7 (`KVORUM_TEST_PROGRAM`). */
+/**
+ * The expected output of each script step. Consul 1.8.7 produces the same output (select it with
+ * `KVORUM_TEST_PROGRAM`).
+ */
 const EXPECTED: readonly (readonly [step: string, result: unknown])[] = [
   ["put", true],
   ["get", ["one", 7, 0, false]],

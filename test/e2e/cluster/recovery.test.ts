@@ -45,7 +45,8 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
       "the first server has applied the write",
       async () => (await one.api.get("kept", "stale")) === "yes",
     );
-    // A server can apply a committed entry before its own copy is on disk.
+    // Stop this server gracefully, because it may have applied a committed entry that it has not
+    // written to disk yet.
     await one.stop();
     await Promise.all(cluster.servers.map((server) => server.kill()));
     const unconfirmed = recover(one);

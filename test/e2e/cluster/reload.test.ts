@@ -114,7 +114,8 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
     server.process.signal("SIGHUP");
     await until("the configuration is reloaded", () => reloads() > before);
 
-    // The agent's own background RPCs draw from the same burst.
+    // The agent's background RPCs count against the same rate limit, so the number of allowed
+    // requests varies.
     let answer = await server.api.request("GET", "/v1/kv/x");
     for (let tries = 0; answer.status === 404 && tries < 3; tries++)
       answer = await server.api.request("GET", "/v1/kv/x");

@@ -56,7 +56,7 @@ describe("restarting servers", { timeout: 400_000 }, () => {
     await cluster.waitForVoters();
   });
 
-  it("is not needed after a follower is paused: the follower catches up and the leader is unchanged", async () => {
+  it("is unnecessary after a follower is paused, because it catches up without a leader change", async () => {
     // failed servers remain voters
     const autopilot = { server_stabilization_time: "100ms", cleanup_dead_servers: false };
     await using cluster = await Cluster.form({ servers: 3, config: { autopilot } });

@@ -109,7 +109,8 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
   });
 
   after(async () => {
-    // Process tasks outlive their agent unless it leaves.
+    // Make each agent leave the swarm, because its process tasks would otherwise keep running after
+    // it is killed.
     await h1?.try(["service", "rm", "web", "db"]);
     for (const machine of machines.toReversed())
       if (machine.program.running) await machine.try(["swarm", "leave", "--force"]);
@@ -145,7 +146,8 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
     await untilNodesReady();
     await h1.run(["service", "scale", "--detach", "db=2"]);
     await untilTasksRunOn("db", ["w1", "w1"]);
-    // Agents register tasks with their own tokens.
+    // This checks that node tokens still work, because each agent registers tasks with its own
+    // token.
     await untilLines(["catalog", "services", "-node=w1"], ["db", "web"]);
   });
 });

@@ -16,7 +16,7 @@ const TOKEN = "5ec4e700-9a3b-4c7d-8e1f-00c0ffee0001";
 const generateKey = (): string => randomBytes(32).toString("base64");
 
 describe("an agent that holds secrets", { timeout: 240_000 }, () => {
-  /** Values that must never be exposed, by description. */
+  /** Maps a description of each secret to its value. These values must never be exposed. */
   const secrets: Record<string, string> = {
     "the first token": TOKEN,
     "the agent's token": "5ec4e700-9a3b-4c7d-8e1f-00c0ffee0002",
@@ -105,7 +105,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     secrets["a token that was made"] = made.SecretID;
     assert.ok(Object.values(secrets).every((secret) => secret.length >= 20));
 
-    // captures the log of the following requests
+    // This captures the log output of the requests below.
     const support = kvorum("debug", "-duration=10s", "-interval=5s", "-output=support");
     const answers = await Promise.all([
       send("GET", `/v1/kv/a?token=${secrets["a wrong token"]}`, undefined, {}),
@@ -135,7 +135,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
       }),
       send("POST", "/v1/acl/login", { AuthMethod: "none", BearerToken: made.SecretID }),
       send("GET", `/v1/acl/info/${made.SecretID}`).then(() => ""),
-      // these responses echo the requested ID
+      // These responses echo the ID from the request.
       send("PUT", `/v1/acl/token/${made.SecretID}`, {}).then(() => ""),
     ]);
     assert.deepEqual(findLeaks(answers.join("\n")), []);

@@ -59,7 +59,8 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
       });
 
       await once(silent, "connection");
-      // The agent buffers its log until startup completes, but the monitor stream is live.
+      // Read the monitor stream, because the agent buffers its regular log output until startup
+      // completes.
       const monitor = await fetch(`http://${address}:8500/v1/agent/monitor?loglevel=error`);
       agent.signal("SIGHUP");
       await readUntil(monitor, "Caught a signal: signal=SIGHUP");

@@ -90,8 +90,8 @@ function isEquivalent(a: unknown, b: unknown): boolean {
 }
 
 /**
- * Removes fields that change with a restart or a new address, including the status of TTL checks,
- * which are critical until their next update.
+ * Removes fields that change after a restart or an address change. This includes the status of TTL
+ * checks, which are critical until their next update.
  */
 function normalize(answer: unknown): unknown {
   const replacer = (key: string, value: unknown): unknown => {

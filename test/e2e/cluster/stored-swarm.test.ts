@@ -18,7 +18,7 @@ interface Expected {
   readonly unlockKey: string;
   readonly managementToken: string;
   readonly appToken: string;
-  /** The last responses of the release that wrote the archive, by path. */
+  /** Maps each API path to the last response from the release that wrote the archive. */
   readonly responses: Readonly<Record<string, unknown>>;
 }
 
@@ -48,7 +48,8 @@ function assertContains(actual: unknown, expected: unknown, path: string, field 
     return;
   }
   for (const [key, value] of Object.entries(expected)) {
-    // That release numbered the slots of a job from 1, unlike Docker.
+    // The release that wrote the archive numbered job slots from 1, whereas Docker numbers them
+    // from 0.
     const isJobSlot = key === "Slot" && "JobIteration" in expected;
     const found = isJobSlot ? (Reflect.get(actual, key) ?? 0) + 1 : Reflect.get(actual, key);
     assertContains(found, value, path, field === "" ? key : `${field}.${key}`);

@@ -39,7 +39,8 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
   });
 
   after(async () => {
-    // otherwise their task processes would keep running
+    // Leave the swarm first. Otherwise the task processes would keep running after their agents are
+    // killed.
     for (const number of [1, 2, 3]) await tryCommand(number, "swarm", "leave", "--force");
     for (const agent of agents) await agent.kill();
     removeDirectory(folder);
@@ -210,7 +211,8 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
       return [...statuses];
     })();
     assert.notEqual(await runCommand(1, "swarm", "ca", "--rotate"), before);
-    // Once for the new CA, and once more to drop the old one.
+    // Each node renews twice: once to get a certificate from the new CA, and once to stop trusting
+    // the old CA.
     await until(
       "all nodes have renewed their certificates twice",
       async () => renewals().every((count) => count === 2) && !(await rotates()),

@@ -102,7 +102,7 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
   });
   after(async () => {
     await cluster[Symbol.asyncDispose]();
-    // A process task outlives its agent.
+    // Kill the task explicitly, because a process task keeps running after its agent stops.
     if (taskPid > 0) process.kill(taskPid);
   });
 
@@ -156,11 +156,11 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
     assert.match(await read("db"), /no container db/);
   });
 
-  it("connects to a port and passes on a half-close", async () => {
+  it("connects to a task's port and propagates a half-close", async () => {
     assert.equal(await run({ action: { kind: "connect", port: 80 } }), "PING");
   });
 
-  it("rejects a task that is not the named instance", async () => {
+  it("rejects a request whose namespace or instance name does not match the task", async () => {
     await run({ action: EXEC, instance: { namespace: "shop", name: "web" } });
     for (const instance of [
       { namespace: "other", name: "web" },
@@ -174,7 +174,7 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
       ['operator = "read"', "logs"],
       ['operator = "write" host = "deny"', "logs"],
       ['operator = "write" host = "write"', "logs exec"],
-      // The task is in this namespace, but it is not a pod.
+      // A Kubernetes namespace rule grants no access here, because the task is not a pod.
       ['kubernetes_namespace "shop" { policy = "write" } host = "write"', ""],
     ] as const;
     for (const [index, [Rules, allowed]] of cases.entries()) {

@@ -1,6 +1,6 @@
 // Runs the shell blocks of docs/tutorial.md against three agents on loopback addresses, and
-// compares their output with the page. The test stands in for apt, systemd and the power switch;
-// test/e2e/package covers the real package and its units.
+// compares their output with the document. This test simulates apt, systemd and power failures. The
+// real package and its unit files are tested in test/e2e/package.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -176,7 +176,8 @@ describe("the tutorial", { timeout: 340_000 }, () => {
   });
 
   after(async () => {
-    // Leaving removes the tasks' files and firewall rules. It can fail after a failed step.
+    // Leaving the swarm removes the tasks' files and firewall rules. Ignore errors, because leaving
+    // can fail if an earlier step failed.
     await Promise.allSettled(hosts.map((host) => host.run("kvorum swarm leave --force")));
     await Promise.all(hosts.map((host) => host.powerOff()));
     removeDirectory(directory);

@@ -44,7 +44,7 @@ class Swarm implements AsyncDisposable {
     return this.cluster.servers;
   }
 
-  /** Runs a command on the first manager, with the CLI of the version that it runs. */
+  /** Runs a command on the first manager, using the CLI from the same version as that manager. */
   run(...args: readonly string[]): Promise<string> {
     return cli(this.first.executable, this.first, ...args);
   }

@@ -13,7 +13,10 @@ export interface CliResult {
   readonly stderr: string;
 }
 
-/** Runs a command of `program` against an agent, with the token of the agent's `api`. */
+/**
+ * Runs a CLI command of `program` against an agent, using the ACL token of the agent's `api`
+ * client.
+ */
 export function tryCli(
   program: string,
   agent: ServerProcess,
@@ -75,8 +78,9 @@ export async function transferLeadership(cluster: Cluster, target: ServerProcess
 }
 
 /**
- * Removes all services and waits for their processes, which would outlive a killed agent. Does
- * nothing if the manager cannot list its tasks, so that the test's own failure is reported.
+ * Removes all services and waits for their processes to exit, because those processes would outlive
+ * a killed agent. If the manager cannot list its tasks, returns without an error so that the
+ * original test failure is not hidden.
  */
 export async function removeServices({ api }: ServerProcess): Promise<void> {
   type Task = {
@@ -99,7 +103,7 @@ export function countInLog(server: ServerProcess, text: string): number {
   return server.process.log().split(text).length - 1;
 }
 
-/** Runs `body`, and adds the end of each agent's log to its failure. */
+/** Runs `body`. If it fails, appends the tail of each agent's log to the error. */
 export async function withLogs(
   agents: readonly ServerProcess[],
   body: () => Promise<void>,

@@ -7,7 +7,8 @@ import { sleep, until } from "../../support/until.ts";
 interface Client {
   readonly counterKey: string;
   /**
-   * The last acknowledged value and the last sent value. The stored value must lie between them.
+   * The last value that was acknowledged and the last value that was sent. The stored counter must
+   * be between these two values.
    */
   acked: number;
   sent: number;

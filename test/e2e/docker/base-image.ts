@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Packages that the Dockerfile installs or that its commands and Node depend on. */
+/** Packages that the Dockerfile installs, plus the packages that its commands and Node need. */
 const PACKAGES = ["apt", "mawk", "passwd", "ca-certificates", "curl", "jq", "tini", "libstdc++6"];
 /** Paths that the tests do not need. */
 const EXCLUDED_PATHS = /^\/usr\/share\/(doc|man|info|locale|lintian|bash-completion)\//;
@@ -15,8 +15,9 @@ export function missingForBaseImage(): string | undefined {
 }
 
 /**
- * Builds a `docker import` archive of a minimal Debian with Node from locally installed packages,
- * as a substitute for the real base image. Its apt knows the installed packages but has no sources.
+ * Builds a `docker import` archive that substitutes for the real base image. It contains Node and a
+ * minimal Debian made from locally installed packages. In the image, apt knows these packages but
+ * has no sources.
  */
 export function buildBaseImageArchive(folder: string): string {
   const root = join(folder, "root");
@@ -45,7 +46,7 @@ export function installDebianRoot(root: string, packages: readonly string[]): vo
         path.startsWith("/") && path !== "/." && !EXCLUDED_PATHS.test(path) && existsSync(path),
     )
     .map((path) => join(realpathSync(dirname(path)), path.slice(dirname(path).length)));
-  // symlinks into /usr, listed before the files under them
+  // These symlinks point into /usr. They must be archived before the files under them.
   const links = ["/bin", "/sbin", "/lib", "/lib64"];
   const list = [
     ...new Set([...links, ...files, "/etc/ssl/certs/ca-certificates.crt", "/etc/ld.so.cache"]),
@@ -79,7 +80,7 @@ function resolveDependencies(names: readonly string[]): readonly string[] {
       essential === "yes",
     ]),
   );
-  // apt-cache does not follow dependencies on `perl:any`.
+  // List perl explicitly, because apt-cache does not follow dependencies on `perl:any`.
   const roots = [
     "perl",
     ...names,

@@ -138,7 +138,7 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
       const gone = await until("the check detects the removed container", async () =>
         (await getResult("well")).Status === "critical" ? getResult("well") : undefined,
       );
-      assert.match(gone.Output, /No such container: box|is not running/);
+      assert.match(gone.Output, /No such container: box|is not running|stopped container/);
     } finally {
       await agent.kill();
       removeDirectory(folder);

@@ -69,8 +69,8 @@ describe("a Docker daemon with --cluster-store=consul://…", { timeout: 400_000
           store: `${network.outside}:8500`,
         }),
     );
-    // Start sequentially: daemons that start together find each other's gossip port closed and
-    // never retry.
+    // Start the daemons sequentially. Daemons that start at the same time find each other's gossip
+    // port closed and never retry.
     for (const daemon of daemons) {
       await daemon.start();
       await daemon.docker("import", "-c", 'CMD ["sh"]', image, "busybox:latest");

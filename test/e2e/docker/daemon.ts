@@ -68,9 +68,12 @@ export interface DaemonOptions {
   readonly name: string;
   readonly address: string;
   readonly namespace: string;
-  /** The daemon's state directory. Keep the path short, because it contains Unix sockets. */
+  /**
+   * The daemon's state directory. Keep the path short, because Unix socket paths under it have a
+   * length limit.
+   */
   readonly folder: string;
-  /** `ip:port` of the cluster store. Without one, containers use a local bridge. */
+  /** The `ip:port` of the cluster store. If unset, containers use a local bridge. */
   readonly store?: string;
   /** CIDR of registries that are accessed without TLS. */
   readonly plainRegistries?: string;
@@ -133,8 +136,8 @@ export class Daemon implements AsyncDisposable {
       ],
       logFile: join(folder, "log"),
       namespace,
-      // Use the overlay driver's mode for old kernels. Without it, this build sometimes dials the
-      // store from a container's namespace.
+      // Enable the overlay driver's compatibility mode for old kernels. Otherwise this Docker build
+      // sometimes connects to the cluster store from a container's namespace.
       env: { _OVERLAY_HOST_MODE: "1" },
     });
     await until(
@@ -171,7 +174,10 @@ export class Daemon implements AsyncDisposable {
     return (await this.docker("network", "ls", "--format", "{{.Name}}")).split("\n");
   }
 
-  /** Creates an overlay network with retries. A failed attempt may still have created it. */
+  /**
+   * Creates an overlay network, retrying on failure. An attempt that reports failure may still have
+   * created the network.
+   */
   async createOverlay(name: string, subnet: string): Promise<void> {
     await until(`network ${name} is created`, async () => {
       if (!(await this.networks()).includes(name))

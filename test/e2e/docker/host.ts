@@ -12,7 +12,10 @@ export interface HostOptions {
   readonly address: string;
   /** The network namespace. */
   readonly namespace: string;
-  /** The host's state directory. Keep the path short, because it contains Unix sockets. */
+  /**
+   * The host's state directory. Keep the path short, because Unix socket paths under it have a
+   * length limit.
+   */
   readonly folder: string;
   /** If false, the host runs only an agent. */
   readonly hasEngine?: boolean;
@@ -27,8 +30,8 @@ const FAST_ELECTION_HCL =
   'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
 
 /**
- * Sets up the host and then reaps orphans as its PID 1. The host is its own name server, so that
- * no lookup (of a registry, for example) leaves the test network.
+ * A script that sets up the host and then reaps orphaned processes as PID 1. The host is its own
+ * name server, so DNS lookups never leave the test network.
  */
 const INIT = [
   'hostname "$0"',
@@ -40,8 +43,8 @@ const INIT = [
 ].join(" && ");
 
 /**
- * A simulated machine with its own network, mount, PID and UTS namespaces, running an engine and an
- * agent. Either can be restarted while the other and the containers keep running.
+ * A simulated machine with its own network, mount, PID and UTS namespaces. It runs a Docker Engine
+ * and an agent, and each can be restarted without stopping the other or the containers.
  */
 export class Host implements AsyncDisposable {
   readonly name: string;
@@ -63,8 +66,8 @@ export class Host implements AsyncDisposable {
   async start(): Promise<void> {
     const { folder, namespace } = this.#options;
     rmSync(join(folder, "x"), { recursive: true, force: true });
-    // After a power cut, another process may have the recorded PID, and dockerd would refuse to
-    // start.
+    // Remove the stale PID file. After a power failure, another process may have that PID, and
+    // dockerd would refuse to start.
     rmSync(join(folder, "x.pid"), { force: true });
     this.#init = new RunningProgram({
       command: "unshare",
@@ -96,7 +99,7 @@ export class Host implements AsyncDisposable {
     await this.startAgent();
   }
 
-  /** Starts the engine. By default, its containers keep running when it stops. */
+  /** Starts the engine. By default, containers keep running when the engine stops. */
   async startEngine(): Promise<void> {
     const { folder } = this.#options;
     const folders = [
@@ -160,7 +163,7 @@ export class Host implements AsyncDisposable {
     const pid = getChildPid(this.#engine?.pid ?? 0);
     if (pid === 0) throw new Error(`The engine of ${this.name} is not running`);
     process.kill(pid, signal);
-    // nsenter stops itself when its child stops, and has to be resumed too.
+    // nsenter suspends itself when its child is suspended, so resume nsenter too.
     if (signal === "SIGCONT") this.#engine?.signal(signal);
   }
 

@@ -188,8 +188,8 @@ describe("a swarm of real hosts", { timeout: 300_000 }, () => {
     await getHost(2).startEngine();
     await getHost(2).stopAgent();
     assert.equal(await ids(), before);
-    // On a slow machine the host's other tasks may be rescheduled before it returns. The global
-    // task cannot move.
+    // Compare only the global task, which cannot move. On a slow machine, the other tasks may be
+    // rescheduled before the agent is back.
     const global = ["--filter", "label=com.docker.swarm.service.name=all"];
     const one = await ids(...global);
     await getHost(2).startAgent();

@@ -31,7 +31,7 @@ function request({ address }: Host, hostname: string): Promise<string> {
   }).then((body) => body.trim());
 }
 
-it("routes from labels work on a node without tasks", { timeout: 400_000 }, async (t) => {
+it("serves routes defined by service labels on a node that runs no tasks", { timeout: 400_000 }, async (t) => {
   const missing = missingForEngine();
   if (missing !== undefined) return cannotRun(t, `${missing} (HTTP routes)`);
   const directory = createTempDirectory("i");
@@ -39,7 +39,7 @@ it("routes from labels work on a node without tasks", { timeout: 400_000 }, asyn
   using network = new Network(2);
   const [first, second] = network.hosts;
   assert(first !== undefined && second !== undefined);
-  // Without firewall rules, host ports work only through the engine's own proxy.
+  // iptables is disabled here, so host ports need Docker's userland proxy.
   const proxy = `--userland-proxy-path=${join(dirname(engineProgram()), "docker-proxy")}`;
   const engineCommand = [engineProgram(), "--iptables=false", "--ip6tables=false", proxy];
   await using manager = new Host({

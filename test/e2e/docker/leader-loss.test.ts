@@ -61,7 +61,7 @@ describe("Docker daemons on three servers", { timeout: 400_000 }, () => {
     removeDirectory(folder);
   });
 
-  it("can create networks after the leader is killed, and only its daemon is deregistered", async (t) => {
+  it("can create networks after the leader is killed, and only the leader's daemon is deregistered", async (t) => {
     if (missing !== undefined) return cannotRun(t, `${missing} (Docker on three servers)`);
     const leader = await cluster.leader();
     const lost = cluster.servers.indexOf(leader);

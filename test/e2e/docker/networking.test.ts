@@ -28,7 +28,8 @@ function get(address: string, port: number): Promise<string> {
   return request.then((response) => response.text()).catch(() => "");
 }
 
-// The engines manage iptables, as they do by default. The second host uses the kernel path.
+// The engines manage iptables, as they do by default. The second host forwards published ports in
+// the kernel.
 describe("networking on hosts upgraded from the previous release", { timeout: 600_000 }, () => {
   const folder = createTempDirectory("n");
   let network: Network | undefined;

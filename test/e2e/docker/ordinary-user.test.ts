@@ -23,7 +23,7 @@ describe("an agent without root that can use a Docker engine", { timeout: 300_00
     await daemon.start();
     await buildBusyboxArchive(join(folder, "busybox.tar"));
     await daemon.docker("import", join(folder, "busybox.tar"), "busybox:latest");
-    // The equivalent of membership in the docker group.
+    // This has the same effect as adding the user to the docker group.
     const socket = daemon.host.slice("unix://".length);
     chmodSync(socket, 0o666);
     for (let path = dirname(socket); path.startsWith(folder); path = dirname(path))

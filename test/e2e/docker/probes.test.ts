@@ -34,7 +34,7 @@ interface HealthEntry {
   readonly Checks: readonly { readonly Status: string }[];
 }
 
-it("a readiness probe on an internal overlay network drives the catalog", {
+it("updates catalog health from a readiness probe on an internal overlay network", {
   timeout: 400_000,
 }, async (t) => {
   const missing = missingForEngine();

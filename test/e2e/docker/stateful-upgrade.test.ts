@@ -20,8 +20,8 @@ const AGENT_FLAGS = ['-hcl=gossip_lan { probe_interval = "3s" probe_timeout = "2
 const WEB = "trap exit TERM; echo ok > /tmp/index.html; busybox httpd -h /tmp; sleep 1000 & wait";
 
 /**
- * A database that appends each key to a file and responds with its secret. It records its own
- * starts and stops, and stops slowly, so that two overlapping tasks would show.
+ * A fake database that appends each key to a file and responds with its secret. It logs its starts
+ * and stops and shuts down slowly, so the test can detect two tasks that overlap.
  */
 const DATABASE = `
   echo start >> /data/lifecycle
@@ -67,7 +67,10 @@ async function get(url: string): Promise<string> {
   ).text();
 }
 
-/** Returns the IDs of the containers that really run, whatever the cluster reports. */
+/**
+ * Returns the IDs of the containers that are actually running, regardless of the state that the
+ * cluster reports.
+ */
 async function listContainers(hosts: readonly Host[], service = ""): Promise<string[]> {
   const lists = await Promise.all(
     hosts.map((host) => host.engine("ps", "--quiet", "--filter", `name=^${service}`)),
@@ -117,7 +120,7 @@ async function transferLeadership(host: Host): Promise<void> {
   });
 }
 
-describe("a web service and a database that the previous release deployed", () => {
+describe("a web service and a database deployed by the previous release", () => {
   it("survive an upgrade, two updates, a reboot and a partition without losing a write", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
@@ -211,8 +214,8 @@ describe("a web service and a database that the previous release deployed", () =
           )) === status,
       );
 
-    // Upgrade as the manual describes: start with a server that does not run the database, then
-    // make it the leader.
+    // Upgrade as the manual describes. First upgrade a server that does not run the database, then
+    // transfer leadership to that server.
     const containersBefore = await listContainers(hosts);
     const [first, second] = others.toReversed() as [Host, Host];
     await upgrade(first);

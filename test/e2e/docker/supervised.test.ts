@@ -47,7 +47,7 @@ let shared = "";
 
 before(async () => {
   if (missing !== undefined) return;
-  // The engine has a private /run here, so use /dev/shm for shared in-memory files.
+  // The engine has a private /run in this test, so share in-memory files with it through /dev/shm.
   shared = mkdtempSync("/dev/shm/kv-test-");
   process.env["XDG_RUNTIME_DIR"] = shared;
   network = new Network(1);

@@ -32,7 +32,8 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
 
   before(async () => {
     if (missing !== undefined) return;
-    // The engine has a private /run here, so use /dev/shm for shared in-memory files.
+    // The engine has a private /run in this test, so share in-memory files with it through
+    // /dev/shm.
     shared = mkdtempSync("/dev/shm/kv-test-");
     process.env["XDG_RUNTIME_DIR"] = shared;
     network = new Network(1);
@@ -172,7 +173,8 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
         async () => (await engine.docker("ps", "-aq", "--filter", "name=stray")).trim() === "",
         60_000,
       );
-      // Used sandboxes are removed before new ones are created.
+      // The node removes used sandboxes before it creates new ones, so only unused sandboxes are
+      // counted here.
       await until(
         "three spare sandboxes exist",
         async () => (await sandboxes(engine)).length === 3,

@@ -14,8 +14,9 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import { until } from "../../support/until.ts";
 
 /**
- * Tasks respond with their port and the client's address. Each input line runs one client and
- * prints one line. `hold` keeps its connection open until `release`.
+ * Each task responds with its port and the client's address. For each line of input, the script
+ * runs one client and prints one result. The `hold` command keeps a connection open until
+ * `release`.
  */
 const MACHINE = `const net = require("node:net"), dgram = require("node:dgram");
 for (const port of [81, 82]) {
@@ -138,7 +139,7 @@ async function testRoundRobin(): Promise<unknown> {
   const killed = await KernelForwarder.open(options);
   await killed.update([route(...both)], { verify: false });
   const first = { four: await clients(4), six: await clients(4, "fd00:9::1") };
-  // simulates a restart after a kill that left the rules in place
+  // Simulate an agent that was killed, left its rules in place and then restarted.
   using next = await KernelForwarder.open(options);
   const meanwhile = await clients(1);
   await next.update([route(...both.slice(1))], { verify: false });

@@ -9,7 +9,7 @@ describe("KernelForwarder", { timeout: 120_000 }, () => {
   const missing =
     findMissingNetworkRequirement() ??
     (spawnSync("conntrack", ["--version"]).status === 0 ? undefined : "conntrack");
-  // traffic is masqueraded so that responses return through the node
+  // Traffic is masqueraded, so that responses return through the node.
   const [four, six] = ["::ffff:10.9.0.1", "fd00:9::1"];
   let results: Record<string, unknown> = {};
 

@@ -88,7 +88,7 @@ describe("supervision of process tasks", () => {
     assert.equal(await waitForOutput(start(["echo", "found"], { Env: ["PATH"] })), "found\n");
   });
 
-  it("reports the exit code whatever the program does to its PATH or process group", async () => {
+  it("reports the exit code even if the program changes its PATH or process group", async () => {
     const cases = {
       "exit 0": 0,
       "exit 255": 255,
@@ -116,7 +116,7 @@ describe("supervision of process tasks", () => {
     assert.equal(readLog(row, "errors"), "1\n2\n3\n");
   });
 
-  it("signals the main process first, so that it can let its child finish", async () => {
+  it("signals the main process first, so that the main process can wait for its child to finish", async () => {
     const done = join(directory, "finish");
     const child = `(until [ -e ${done} ]; do sleep 0.02; done) & child=$!`;
     const row = shell(

@@ -11,7 +11,7 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-/** Bypasses any wrapper in PATH, whose child would survive when the wrapper is killed. */
+/** Bypass any wrapper script in PATH. Killing a wrapper would leave its child running. */
 const PYTHON = "/usr/bin/python3";
 const isInstalled = (program: string): boolean =>
   spawnSync(program, ["--version"]).error === undefined;
@@ -126,7 +126,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
     assert.deepEqual(heard(), [`${process.pid} READY=1`]);
   });
 
-  it("falls back to systemd-notify if the datagram fails, and reports its failure", async () => {
+  it("falls back to systemd-notify if sending the datagram fails, and reports a failure of the fallback", async () => {
     const errors: unknown[] = [];
     const manager = new SystemdNotifier(
       { PATH: "/nowhere", NOTIFY_SOCKET: join(folder, "missing") },
@@ -156,7 +156,8 @@ describe("under systemd", { timeout: 120_000 }, () => {
       },
     );
     assert.deepEqual(
-      // the other messages only report that kvorum is not installed
+      // Keep only errors about lines in the unit files. The remaining messages just report that
+      // kvorum is not installed.
       stderr.split("\n").filter((line) => /kvorum(-tasks)?\.service:\d+:/.test(line)),
       [],
     );

@@ -86,7 +86,7 @@ describe("supervised process tasks", { timeout: 300_000 }, () => {
     );
   });
 
-  it("fail without starting the main container if an init container fails for good", async () => {
+  it("fail without starting the main container if an init container fails permanently", async () => {
     await using fixture = new Fixture();
     const task = supervisedTask({
       ContainerRestart: "never",
@@ -98,7 +98,7 @@ describe("supervised process tasks", { timeout: 300_000 }, () => {
     assert.deepEqual([state, exitCode, containers?.[1]?.state], ["failed", 3, "waiting"]);
   });
 
-  it("restart in place, back off, and keep the count and the logs across an agent restart", async () => {
+  it("restart in place with backoff, and keep their restart count and logs across an agent restart", async () => {
     await using fixture = new Fixture();
     const { servers } = fixture;
     const task = supervisedTask({
@@ -118,7 +118,7 @@ describe("supervised process tasks", { timeout: 300_000 }, () => {
     assert.equal(servers.tasks.get(task.id)?.status.state, "running");
   });
 
-  it("follow readiness in the status and the catalog, and adopt a ready process", async () => {
+  it("report readiness in the task status and the catalog, and stay ready when adopted", async () => {
     await using fixture = new Fixture();
     const { servers } = fixture;
     const server = `require("http").createServer((_, response) =>
@@ -206,7 +206,7 @@ describe("supervised process tasks", { timeout: 300_000 }, () => {
     assert.deepEqual(await readLogs(fixture.node, task), ["open@node-1 db-0 $(NODE) $(OTHER)"]);
   });
 
-  it("are rejected with the name of an option that a process cannot honor", async () => {
+  it("are rejected with an error that names the option that processes do not support", async () => {
     await using fixture = new Fixture();
     const task = supervisedTask({
       ContainerSpec: fixture.script("main", IDLE_SCRIPT),

@@ -82,7 +82,8 @@ describe("the examples", () => {
   });
 
   it("run a test with an embedded agent", async () => {
-    const { NODE_TEST_CONTEXT: _, ...env } = process.env; // the example is a separate test run
+    // Unset NODE_TEST_CONTEXT, so that the example starts its own test run.
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await promisify(execFile)(
       process.execPath,
       ["--import", "tsx", "--test", "--test-reporter=tap", "examples/agent-in-a-test.test.ts"],

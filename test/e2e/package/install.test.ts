@@ -122,7 +122,8 @@ describe("the npm package installed in an empty directory", () => {
     await run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc")], {
       cwd: folder,
     }).catch(({ stdout }) => assert.fail(stdout));
-    const { NODE_TEST_CONTEXT: _, ...env } = process.env; // a separate test run
+    // Unset NODE_TEST_CONTEXT, so that the child starts its own test run.
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await run(process.execPath, ["--test", "--test-reporter=tap", "test.js"], {
       cwd: folder,
       env,

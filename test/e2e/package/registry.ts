@@ -6,7 +6,10 @@ import { join } from "node:path";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
 
 interface LockedPackage {
-  /** Relative to the checkout. A package with several versions has one directory for each. */
+  /**
+   * The package's directory, relative to the checkout. Each version of a package has its own
+   * directory.
+   */
   readonly path: string;
   readonly version: string;
   readonly os?: readonly string[];

@@ -122,7 +122,8 @@ describe("a release", () => {
     ])
       assert(existsSync(join(root, "usr", name)), name);
     assert.match(inside("kvorum", "version"), /^Kvorum v\d/);
-    // Concurrent tests add private addresses to this machine, which would make detection ambiguous.
+    // Set the bind address explicitly. Concurrent tests add private addresses to this machine, so
+    // automatic detection would be ambiguous.
     writeFileSync(join(root, "etc/kvorum/bind.hcl"), 'bind_addr = "127.0.0.1"');
     assert.match(inside("kvorum", "validate", "/etc/kvorum"), /^Configuration is valid!$/m);
     assert.equal(

@@ -13,7 +13,10 @@ import { kvorum, type Outcome } from "../../unit/cli/support.ts";
 const consul = findPeerProgram("usr/bin/consul");
 const MISSING = "consul 1.8.7, to compare CLI output (scripts/peers)";
 
-/** Reports whether a command never reaches an agent, so its output is the same for any agent. */
+/**
+ * Reports whether a command exits without contacting an agent. The output of such a command does
+ * not depend on the agent.
+ */
 const isAgentIndependent = (line: readonly string[]): boolean =>
   line.includes("-http-addr=127.0.0.1:1") || line.includes("validate");
 
@@ -118,7 +121,7 @@ function normalizeOutcome({ code, out, err }: Outcome): Outcome {
 function maskVolatile(text: string): string {
   return (
     text
-      // Only Kvorum lists the records of a Consul snapshot, and those that it skips.
+      // Remove the table of restored and skipped records, which only Kvorum prints.
       .replace(/^Type +Count +Size\n[\s\S]*/m, "")
       .replace(/P[12](?=[/.\s"-]|$)/g, "P")
       .replace(/Event ID: [0-9a-f-]{36}/g, "Event ID: N")
@@ -138,7 +141,7 @@ function runConsul(
   env: Readonly<Record<string, string>>,
 ): Promise<Outcome> {
   return new Promise((resolve) => {
-    // Disable GC: these hundreds of runs are too short to need it.
+    // Disable garbage collection, because each of these hundreds of runs is too short to need it.
     const child = spawn(consul ?? "", argv, {
       env: { ...process.env, GOGC: "off", GOMAXPROCS: "1", ...env },
       stdio: ["ignore", "pipe", "pipe"],

@@ -12,8 +12,8 @@ import { createMemoryFiles, ONE_INTERFACE } from "../../unit/daemon/config/suppo
 const consul = findPeerProgram("usr/bin/consul");
 
 /**
- * Settings and the error that both Consul 1.8.7 and Kvorum must report, or `undefined` if they are
- * valid.
+ * Each case has settings and the error that both Consul 1.8.7 and Kvorum must report. The error is
+ * `undefined` if the settings are valid.
  */
 const CASES: readonly (readonly [settings: string, fault: string | undefined])[] = [
   ...[
@@ -207,7 +207,7 @@ describe("a configuration file", () => {
     const folder = createTempDirectory("rules");
     try {
       for (const [settings, expectedError] of CASES) {
-        // depends on the machine's open file limit
+        // Skip this case, because its result depends on the machine's open file limit.
         if (settings.includes("http_max_conns_per_client")) continue;
         const path = join(folder, "c.json");
         writeFileSync(path, `{"data_dir": "${folder}", "bind_addr": "10.1.2.3", ${settings}}`);

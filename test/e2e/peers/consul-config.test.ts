@@ -20,7 +20,10 @@ const ADDED_LATER = ["tls", ...ALL_SETTINGS.filter(({ later }) => later).map(({ 
 /** Matches the keys of service and check definitions that Consul added after 1.8.7. */
 const LATER_DEFINITION_KEY =
   /^(service|check)s?\b.*\.(tls_server_name|udp|h2ping\w*|disable_redirects|tcp_use_tls|failures_before_warning|\w*socket_\w+|os_service|namespace|(destination_)?(partition|peer)|locality|ports|mode|transparent_proxy|mutual_tls_mode|access_logs)$/;
-/** Sections that only Kvorum has. Consul reports the section, not its keys. */
+/**
+ * Sections that only Kvorum supports. Consul reports the whole section as unknown and does not list
+ * its keys.
+ */
 const OWN_SECTIONS = ["journal", "backup"];
 
 describe("the configuration keys", () => {
@@ -31,7 +34,8 @@ describe("the configuration keys", () => {
       const path = join(folder, "all.json");
       writeFileSync(path, JSON.stringify(buildConfigTree(ROOT_CONFIG_SCHEMA, 0)));
       const { stderr } = spawnSync(consul, ["validate", path], { encoding: "utf8" });
-      // Consul reports an unknown section instead of its keys.
+      // When a whole section is unknown, Consul reports only the section name, so match parents of
+      // newer keys too.
       const isLater = (key: string): boolean =>
         LATER_DEFINITION_KEY.test(key) ||
         ADDED_LATER.some((later) => `${later}.`.startsWith(`${key}.`));

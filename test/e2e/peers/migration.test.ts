@@ -175,7 +175,10 @@ class Site {
     );
   }
 
-  /** Returns one line per token, with a + for each probe that it may run. */
+  /**
+   * Returns one line per token. The line has a + for each probe command that the token is allowed
+   * to run.
+   */
   probePermissions(tokens: readonly string[]): readonly string[] {
     return [...tokens, "anonymous", ROOT_TOKEN].map((CONSUL_HTTP_TOKEN) =>
       PROBES.map((probe) =>

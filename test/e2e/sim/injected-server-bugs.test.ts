@@ -58,7 +58,8 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     bug: "commits stop waking watchers",
     caughtBy: /watches.*slept on/s,
-    // Longer than any run. Disables the orchestrator, whose checks would fail first.
+    // This interval is longer than any run, so the clock never jumps. Setting it disables the
+    // orchestrator, whose checks would otherwise fail first.
     weather: { wallStepEveryMs: 3_600_000 },
     plant: {
       machine: (machine) => {
@@ -158,8 +159,8 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
           apply: (index, data) => {
             const text = Buffer.from(data).toString("latin1");
             if (!text.includes("serfHealth")) return machine.apply(index, data);
-            // Replace the status but not the weight of the same name, which is followed by a
-            // number.
+            // The word "passing" is both a check status and the name of a weight. Replace only the
+            // status; the weight name is followed by a number.
             const ill = text.replaceAll(/passing(.)/gs, (weight, next: string) =>
               next === "\u0001" ? weight : `warning${next}`,
             );

@@ -1,5 +1,5 @@
 import { describe } from "node:test";
 import { seedRangeTests } from "../../sim/seeds.ts";
 
-// `npm test` runs the first 20 seeds.
+// Start at seed 21, because `npm test` already runs the first 20 seeds.
 describe("a cluster of full servers under random faults", () => seedRangeTests("server", 21, 70));

@@ -1,16 +1,20 @@
 /**
- * Result of an operation. `failed` definitely had no effect; `unknown` may take effect at any time.
+ * The outcome of an operation. A `failed` operation definitely had no effect. An `unknown`
+ * operation may take effect at any time.
  */
 export type Outcome = "ok" | "failed" | "unknown";
 
-/** One client call. Times are virtual milliseconds; stamps order simultaneous events. */
+/**
+ * One client call. Times are in virtual milliseconds. Stamps are sequence numbers that order events
+ * with the same time.
+ */
 export interface Operation<Input, Output> {
   readonly client: string;
   readonly server: string;
   readonly input: Input;
   readonly invokedMs: number;
   readonly invoked: number;
-  /** `undefined` if the call never returned. */
+  /** The stamp at which the call returned, or `undefined` if it never returned. */
   returned: number | undefined;
   returnedMs: number | undefined;
   outcome: Outcome;

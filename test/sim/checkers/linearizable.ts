@@ -28,7 +28,7 @@ interface HistoryNode<Call> {
   at: number;
   previous: HistoryNode<Call> | undefined;
   next: HistoryNode<Call> | undefined;
-  /** For an invocation, the matching return entry. */
+  /** Links an invocation entry to its matching return entry. */
   end: HistoryNode<Call> | undefined;
 }
 

@@ -9,7 +9,7 @@ export type LockCall =
   | { readonly kind: "get"; readonly holder: string };
 
 interface LockState {
-  /** Empty if the lock is free. */
+  /** The session that holds the lock, or an empty string if the lock is free. */
   readonly holder: string;
 }
 

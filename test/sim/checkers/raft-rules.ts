@@ -122,9 +122,9 @@ export class RaftInvariants implements StorageWatcher {
   }
 
   /**
-   * Marks applied entries as committed. A server may apply an entry before writing it, so its log
-   * is trusted only where it contains the same command. By log matching, all earlier entries are
-   * then committed too.
+   * Marks applied entries as committed. A server may apply an entry before writing it to its log,
+   * so a log entry counts only if it contains the applied command. By the log matching property,
+   * all earlier entries are then committed too.
    */
   appliedUpTo(process: SimProcess): void {
     const id = this.#idOf(process);
@@ -247,7 +247,8 @@ export class RaftInvariants implements StorageWatcher {
     const known = this.#committed[index];
     if (known?.term === entry.term) return;
     const synced = this.#isOnQuorum(mirror, entry, { isOther: known !== undefined });
-    // With duplicate commands, this may be an uncommitted entry that is being overwritten.
+    // If commands are not unique, a matching command proves nothing: the entry may be uncommitted
+    // and about to be overwritten.
     if (!synced && !this.#commandsDiffer) return;
     if (known !== undefined)
       this.#scheduler.fail("state-machine safety", `${id} commits another entry at ${index}`);

@@ -16,7 +16,7 @@ export interface SimEvent extends HeapItem {
   readonly kind: EventKind;
   /** The owning process, or `undefined` for an external event. */
   readonly owner: EventOwner | undefined;
-  /** `undefined` once the event is cancelled. */
+  /** The event's callback, or `undefined` once the event is cancelled. */
   run: (() => void) | undefined;
 }
 

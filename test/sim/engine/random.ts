@@ -67,14 +67,14 @@ export class SimRandom implements Random {
   }
 }
 
-/** FNV-1a over the code units, 32 bits. */
+/** Computes the 32-bit FNV-1a hash of a string's UTF-16 code units. */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
   return hash | 0;
 }
 
-/** FNV-1a over the bytes, 32 bits. */
+/** Computes the 32-bit FNV-1a hash of a byte array. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);

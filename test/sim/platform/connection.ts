@@ -5,7 +5,7 @@ import type { Scheduler } from "../engine/scheduler.ts";
 import type { Links } from "./links.ts";
 
 const HIGH_WATER_BYTES = 64 * 1024;
-/** 1 Gbit/s. */
+/** The simulated bandwidth, equivalent to 1 Gbit/s. */
 const BYTES_PER_MS = 125_000;
 /** Time without progress after which the sender's connection times out. */
 const SEND_TIMEOUT_MS = 20_000;
@@ -27,7 +27,7 @@ interface Ends {
 
 interface Segment {
   readonly bytes: Buffer;
-  /** Earliest time at which it may arrive. */
+  /** The earliest time at which the segment may arrive. */
   readonly at: number;
 }
 
@@ -135,7 +135,9 @@ export class SimConnection implements Connection {
     this.#peer?.lost();
   }
 
-  /** Reports the loss of the peer. If the link is blocked, tries again later. */
+  /**
+   * Closes this end with a connection reset. If the link is blocked, the reset is retried later.
+   */
   lost(): void {
     if (this.#closed) return;
     const { host, peerHost, process } = this.#ends;

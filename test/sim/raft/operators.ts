@@ -14,7 +14,10 @@ export class Operators {
   readonly #scheduler: Scheduler;
   readonly #random: SimRandom;
   readonly #servers: readonly RaftServer[];
-  /** IDs of servers that may have been removed. They are not added again until they are wiped. */
+  /**
+   * IDs of servers whose removal may have succeeded. Such a server is not added back until it has
+   * been wiped.
+   */
   readonly #retired = new Set<string>();
 
   constructor(scheduler: Scheduler, random: SimRandom, servers: readonly RaftServer[]) {

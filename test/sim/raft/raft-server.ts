@@ -69,7 +69,7 @@ export class RaftServer implements FaultTarget {
     return this.#process;
   }
 
-  /** `undefined` while the server is down or starting. */
+  /** The server's Raft node, or `undefined` while the server is down or starting. */
   get node(): RaftNode | undefined {
     return this.#node;
   }

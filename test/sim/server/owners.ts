@@ -13,7 +13,10 @@ const OPTIONS = { datacenter: "", token: "" };
 interface Owned {
   readonly id: string;
   readonly place: SimServer;
-  /** ID of the server at registration time. A replacement server does not have the service. */
+  /**
+   * The server's ID when the service was registered. If the server is replaced, the new server does
+   * not have the service.
+   */
   readonly machine: string;
   /** `maybe` means that the outcome of the removal is unknown. */
   removed: "no" | "maybe" | "yes";

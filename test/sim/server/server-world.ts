@@ -38,7 +38,10 @@ export interface ServerWorldOptions extends ServerBugHooks {
 }
 
 const CALM_MS = 4_000;
-/** Time after faults stop for elections to finish and hung connections to time out. */
+/**
+ * The time to wait after fault injection stops, so that elections finish and hung connections time
+ * out.
+ */
 const SETTLE_MS = 2_500;
 const WAKE_WITHIN_MS = 500;
 const FINAL_CALLS_MS = 10_000;
@@ -104,15 +107,17 @@ export class ServerWorld {
     const internet = new SimInternet(scheduler, this.#links);
     const count = options.servers + (weather.membershipEveryMs > 0 ? 1 : 0);
     const hosts = Array.from({ length: count }, (_, at) => getSimHost(at + 1));
-    // With gossip, a live server that an operator removes is added back by design, so the two are
-    // not combined.
+    // Gossip is not combined with membership changes, because the leader deliberately re-adds a
+    // live gossip member that an operator removed.
     this.#pooled =
       weather.membershipEveryMs === 0 && new SimRandom(options.seed, "pool").chance(POOLED_SHARE);
     const pool = this.#pooled ? hosts : undefined;
-    // With clock jumps, a restarted agent cannot always order a registration and a removal.
+    // Skip agent registrations when the clock can jump. A restarted agent could not always tell
+    // whether a registration or a removal came first.
     this.#owning =
       weather.wallStepEveryMs === 0 && new SimRandom(options.seed, "owning").chance(OWNING_SHARE);
-    // A wiped server loses its node identity, and backward clock jumps extend wall-clock waits.
+    // Skip the orchestrator when membership can change or the clock can jump. A wiped server loses
+    // its node identity, and a backward jump prolongs waits that use the wall clock.
     const swarming =
       weather.membershipEveryMs === 0 &&
       weather.wallStepEveryMs === 0 &&

@@ -7,8 +7,8 @@ interface SessionHistory {
   readonly ttlMs: number;
   readonly delayMs: number;
   /**
-   * The creation and successful renewals. The session cannot expire until one TTL after the last of
-   * them was invoked.
+   * The calls that created or successfully renewed the session. The session cannot expire until one
+   * TTL after the latest of these calls was invoked.
    */
   readonly renewals: readonly StoreOperation[];
   readonly destroys: readonly StoreOperation[];
@@ -126,8 +126,8 @@ function lockIntervals(
 }
 
 /**
- * Returns a stamp just after the last event before `timeMs`, the earliest point at which an expiry
- * can be linearized.
+ * Returns the earliest stamp at which an expiry at `timeMs` can be linearized. That stamp directly
+ * follows the last event before `timeMs`.
  */
 function stampBefore(history: StoreHistory, timeMs: number, otherwise: number): number {
   let latest = 0;
@@ -170,7 +170,7 @@ function findLockDelayViolation(parts: {
   return undefined;
 }
 
-/** Returns whether the session definitely held the key when it was destroyed. */
+/** Returns true if the session definitely held the lock at the time the session was destroyed. */
 function heldUntil(parts: {
   history: StoreHistory;
   key: string;

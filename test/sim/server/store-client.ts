@@ -23,7 +23,7 @@ import { PAIR } from "./store-rules.ts";
 export interface ServerEndpoint {
   readonly name: string;
   readonly process: SimProcess | undefined;
-  /** `undefined` while it is not ready. */
+  /** The server's backend, or `undefined` while the server is not ready. */
   readonly backend: Backend | undefined;
   readonly leads: boolean;
 }
@@ -228,7 +228,10 @@ async function setPair(backend: Backend, value: string): Promise<StoreOutput> {
   return { kind: "done", done: true };
 }
 
-/** Merges the two keys of the pair. A torn pair yields a value that was never written. */
+/**
+ * Combines the values of the two keys that transactions write together. If the values differ, the
+ * result is a value that was never written.
+ */
 function mergePair(entries: readonly KvEntry[]): ObservedEntry | undefined {
   const [a, b] = entries.map(toObservedEntry);
   if (a === undefined && b === undefined) return undefined;

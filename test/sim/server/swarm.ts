@@ -24,7 +24,10 @@ const DEPLOY_EVERY_MS = 3_000;
 const MODEL_SERVICES = buildModelServices("").map(({ Name }) => Name);
 const AGENT_EVERY_MS = 100;
 const CALL_TIMEOUT_MS = 5_000;
-/** Longer than an election, so that a server can lead again before its last term has ended. */
+/**
+ * The maximum duration of leader cleanup. It exceeds an election, so a server can be re-elected
+ * while it is still cleaning up its previous term.
+ */
 const MAX_CLEANUP_MS = 3_000;
 const SERVICES = 4;
 /** The service whose replicas have local volumes. */
@@ -59,7 +62,8 @@ export const simOrchestrator: OrchestratorFactory = (context) => {
       if (context.view().cluster === undefined)
         await context.write([buildBootstrapChange()], { whole: true });
       await port.start(term);
-      // Virtual time stands still while code runs, but a busy leader needs time to end its term.
+      // Delay the cleanup to simulate a busy leader. Without a delay, cleanup would take no virtual
+      // time.
       const { clock, random } = context.platform;
       term.defer(() => new Promise((resolve) => clock.after(random.int(MAX_CLEANUP_MS), resolve)));
     },
@@ -93,8 +97,8 @@ function buildBootstrapChange(): SwarmChange {
 }
 
 /**
- * Possible replica counts of a service, with `undefined` for removed. Has several entries after
- * requests with unknown outcomes.
+ * The replica counts that a service may have, where `undefined` means that it was removed. A
+ * request with an unknown outcome adds another possibility.
  */
 type PossibleReplicas = readonly (number | undefined)[];
 
@@ -246,7 +250,7 @@ export class SwarmWorkload {
       const { output } = await this.#call(place, async (backend) =>
         backend.call("Swarm.Assignments", { nodeId: node.id, options: READ }),
       );
-      // Like a real agent, it never acts on assignments that are older than the last ones.
+      // Ignore assignments that are older than the last ones received, as a real agent does.
       if (output?.value.node === undefined || output.meta.index < index) continue;
       index = output.meta.index;
       const report = node.step(output.value.tasks, this.#scheduler.now);

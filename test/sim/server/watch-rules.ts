@@ -6,7 +6,10 @@ export interface FaultFreePeriod {
   readonly toMs: number;
   /** Maximum time from a change until its watchers wake. */
   readonly wakeWithinMs: number;
-  /** Names of the cluster members during the period. Other servers have no leader. */
+  /**
+   * The names of the servers that are cluster members during the period. Servers outside the
+   * cluster have no leader, so they cannot respond promptly.
+   */
   readonly members: ReadonlySet<string>;
 }
 

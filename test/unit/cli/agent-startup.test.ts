@@ -53,7 +53,8 @@ describe("an agent under a service manager", { timeout: 120_000 }, () => {
 
   it("stops on a SIGTERM that arrives before the node has begun to start", async () => {
     const { data, start } = await prepare("early");
-    // Reading a FIFO holds the agent in an early step until the test closes it.
+    // Replace the file with a FIFO, so that the agent blocks early in startup until the test closes
+    // the FIFO.
     const membership = join(data, "swarm.json");
     execFileSync("mkfifo", [membership]);
     const agent = start();

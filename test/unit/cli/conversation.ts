@@ -1,6 +1,6 @@
 /**
- * Commands that run in order against one agent, with Consul's CLI on keys under `P1/` and with
- * Kvorum's under `P2/`.
+ * Commands that run in order against one agent. Consul's CLI uses keys under `P1/`, and Kvorum's
+ * CLI uses keys under `P2/`.
  */
 export const CONVERSATION: readonly (readonly string[])[] = [
   ["kv", "put", "P/b", "1"],

@@ -216,7 +216,7 @@ describe("Docker-style commands", () => {
     );
   });
 
-  it("handle --env-file themselves instead of letting Node intercept it", async () => {
+  it("parse --env-file without Node intercepting the flag", async () => {
     const directory = createTempDirectory("env-file");
     try {
       writeFileSync(join(directory, "env"), "# of the service\nA=1\n");

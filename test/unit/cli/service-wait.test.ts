@@ -111,7 +111,7 @@ describe("waiting for a service", () => {
     assert.equal(code, 1);
   });
 
-  it("recognizes a pause after canaries whatever its message is", async () => {
+  it("recognizes an update that is paused after its canaries, regardless of the status message", async () => {
     const more = {
       [`GET /v1/engine/swarm/why?kind=service&name=${ID}`]: { awaitsPromotion: true },
     };

@@ -37,7 +37,8 @@ describe("signals", { timeout: 120_000 }, () => {
   });
 
   it("SIGUSR1 prints an agent's metrics and does not open the debugger", async () => {
-    // A dump covers only the current interval, which may not have any samples yet.
+    // Retry, because a metrics dump covers only the current interval, which may have no samples
+    // yet.
     const sample = /^\[.* UTC\]\[S\] 'consul\.[\w.]+': Count: \d+/m;
     const gauge =
       /^\[[-0-9]+ [:0-9]+ \+0000 UTC\]\[G\] 'consul\.[^']*runtime\.alloc_bytes': \d+\.\d{3}$/m;

@@ -8,8 +8,8 @@ import {
 } from "../../../src/model/index.ts";
 
 /**
- * The address and port that Consul 1.8.7 returned for a remote node or service with address `lan`
- * and port 80, for each set of tagged addresses.
+ * Results recorded from Consul 1.8.7 for a remote node or service with address `lan` and port 80.
+ * Each case has a set of tagged addresses and the address and port that Consul returned.
  */
 const WAN_CASES: readonly (readonly [
   tags: Readonly<Record<string, readonly [address: string, port: number]>>,

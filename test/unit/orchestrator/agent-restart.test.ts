@@ -65,7 +65,7 @@ const STOPS: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void>>> = {
 
 for (const [name, stop] of Object.entries(STOPS)) {
   describe(name, () => {
-    it("keeps its tasks if it returns within the grace period, across a leader change", async () => {
+    it("keeps the node's tasks if the agent returns within the grace period, even across a leader change", async () => {
       await using swarm = await startCluster();
       const tasks = swarm.tasks("web");
       await stop(swarm);
@@ -81,7 +81,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
       assert.deepEqual(swarm.tasks("web"), tasks);
     });
 
-    it("loses its tasks when the grace period ends", async () => {
+    it("reschedules the node's tasks when the grace period ends", async () => {
       await using swarm = await startCluster();
       await stop(swarm);
       await swarm.run(3_500);
@@ -131,7 +131,7 @@ describe("the restart grace period", () => {
 });
 
 describe("a longer heartbeat period", () => {
-  it("delays the failover of a silent node, which gets no new tasks meanwhile", async () => {
+  it("delays the failover of an unresponsive node and assigns it no new tasks in the meantime", async () => {
     await using swarm = await startCluster({ Dispatcher: { HeartbeatPeriod: 7e9 } });
     swarm.setMemberStatus("n1", "failed");
     await swarm.run(200);
@@ -168,7 +168,7 @@ describe("the code of a node status", () => {
     );
   });
 
-  it("does not depend on the message, and is ignored if it contradicts the state", () => {
+  it("is independent of the status message, and is ignored if it contradicts the node's state", () => {
     assert.equal(
       getNodeStatusCode({ state: "down", message: "reworded", address, code: "left" }),
       "left",

@@ -80,7 +80,7 @@ async function why(swarm: ApiSwarm, name: string): Promise<SwarmExplanation> {
 
 describe("scheduling by node capabilities", () => {
   for (const [capability, template] of Object.entries(TEMPLATES)) {
-    it(`keeps one task pending with the reason until a node has "${capability}"`, async () => {
+    it(`keeps a task pending and reports the reason until a node has the "${capability}" capability`, async () => {
       await using swarm = await createSwarm(["n1", "n2"]);
       for (const node of ["n1", "n2"])
         await report(swarm, node, { MissingCapabilities: { [capability]: { reason: "Broken" } } });
@@ -176,7 +176,7 @@ describe("scheduling by node capabilities", () => {
 });
 
 describe("an engine outage", () => {
-  it("moves a task that has not started, even if it may not be restarted", async () => {
+  it("moves a task that has not started, even if its restart policy forbids restarts", async () => {
     await using swarm = await createSwarm(["n1"]);
     const node = swarm.nodes.get("n1") ?? assert.fail();
     node.connected = false;
@@ -203,7 +203,7 @@ describe("an engine outage", () => {
     assert.deepEqual([swarm.running(id), swarm.running(processId)], [["1@n2"], ["1@n1"]]);
   });
 
-  it("removes containers from load balancing, but keeps them if the engine recovers before they are replaced", async () => {
+  it("removes containers from load balancing, but does not replace them if the engine recovers in time", async () => {
     await using swarm = await createSwarm(["n1"]);
     const id = await createService(swarm, TEMPLATES.overlay);
     await swarm.run(1_000);
@@ -231,7 +231,7 @@ describe("an engine outage", () => {
     assert.deepEqual([routed(), wantedTasks(swarm, id).map((task) => task.id)], [taskIds, taskIds]);
   });
 
-  it("does not evict tasks for engine labels that a restarted agent cannot read yet", async () => {
+  it("does not evict tasks when a restarted agent cannot read the engine labels yet", async () => {
     await using swarm = await createSwarm(["n1"]);
     await report(swarm, "n1", { Engine: { EngineVersion: "20.10.24", Labels: { disk: "ssd" } } });
     const id = await createService(swarm, {
@@ -248,7 +248,7 @@ describe("an engine outage", () => {
 describe("a task with newer options", () => {
   const restricted = { ContainerSpec: { Image: "web", Privileges: { NoNewPrivileges: true } } };
 
-  it("waits until a node's agent is recent enough to apply them", async () => {
+  it("stays pending until a node runs an agent version that supports those options", async () => {
     await using swarm = await createSwarm(["n1"]);
     await report(swarm, "n1", { FeatureLevel: 0 });
     const id = await createService(swarm, restricted);

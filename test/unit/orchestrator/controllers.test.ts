@@ -57,7 +57,7 @@ describe("Controllers", () => {
     await swarm.run(5_000);
     assert.equal(swarm.running("web").length, 1);
     await swarm.run(60_000);
-    // One current task and four in the history.
+    // Expect one current task and four tasks in the history.
     assert.equal(swarm.tasks("web").length, 5);
   });
 });

@@ -46,7 +46,7 @@ const withLabel = (spec: ServiceSpec, name: string, value: string): ServiceSpec 
   Labels: { ...spec.Labels, [name]: value },
 });
 
-/** The types make the compiler demand a decision for every field that is added to a spec. */
+/** These types cause a compile error when a field is added to a spec but not classified here. */
 const CONTAINER_WORKLOAD: Required<Omit<ContainerSpec, "PullOptions">> = {
   Image: "app:2",
   Labels: { a: "" },
@@ -123,7 +123,7 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   PidMode: "task",
   IpcMode: "host",
 };
-/** Omits the fields that the API does not allow to change on their own, and `Suspended`. */
+/** Excludes `Suspended` and the fields that the API does not allow to be changed individually. */
 const HARMLESS: Record<
   Exclude<
     keyof ServiceSpec,
@@ -194,8 +194,8 @@ async function start(spec: Partial<ServiceSpec> = {}): Promise<FakeSwarm> {
   return swarm;
 }
 
-describe("the workload of a service", () => {
-  it("changes with every field that reaches the container", () => {
+describe("spec change classification", () => {
+  it("treats a change to any field that affects the container as a workload change", () => {
     for (const [name, value] of Object.entries(CONTAINER_WORKLOAD))
       assert.equal(
         classifySpecChange(BASE, withContainer(BASE, { [name]: value })),
@@ -227,7 +227,7 @@ for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.e
       assert.deepEqual([swarm.service("app").job?.iteration, listTaskIds(swarm)], [0, ids]);
     });
 
-    it("neither resumes a canary update nor pauses a promoted one", async () => {
+    it("does not resume a paused canary update or pause a promoted update", async () => {
       await using swarm = await start({ Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } });
       deploy(swarm, "app:2");
       await swarm.run(2_000);

@@ -74,7 +74,7 @@ describe("network allocation", () => {
     assert.equal(await added("f"), undefined);
   });
 
-  it("reports a subnet allocation failure on the tasks and retries when one is freed", async () => {
+  it("reports a subnet allocation failure on the tasks and retries when a subnet is freed", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster({}, ["10.0.0.0/24"]);
     swarm.addNode("n1");

@@ -208,7 +208,7 @@ describe("node lifecycle", () => {
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
   });
 
-  it("drains a node that announces its leave, and marks it ready if it restarts instead", async () => {
+  it("drains a node that announces it is leaving, and marks it ready again if it only restarts", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addCluster();
     swarm.addService("web", { Mode: replicas(2) });
@@ -279,7 +279,7 @@ describe("node lifecycle", () => {
     assert.deepEqual(swarm.running("web"), [name === "n1" ? "1@n2" : "1@n1"]);
   });
 
-  it("evicts the newest tasks when a node's resources shrink, unless it is paused", async () => {
+  it("evicts the newest tasks when a node's resources shrink, unless the node is paused", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     const reserved = (NanoCPUs: number): Partial<ServiceSpec> => ({
       TaskTemplate: { ForceUpdate: 0, Resources: { Reservations: { NanoCPUs } } },

@@ -129,7 +129,7 @@ describe("a service with dependencies", () => {
   }
 
   for (const update of [{}, { UpdateConfig: budget(1, 0) }]) {
-    it(`serves its old version until the new migration succeeds (${Object.keys(update).length} budgets)`, async () => {
+    it(`keeps running its old version until the new migration job succeeds (${Object.keys(update).length} update budgets)`, async () => {
       await using swarm = createJobSwarm();
       swarm.addService("db", MIGRATION);
       swarm.addService("app", { ...dependOn("completed"), ...update });

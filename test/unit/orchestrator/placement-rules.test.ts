@@ -44,7 +44,7 @@ describe("volume objects", () => {
     assert.match(explain(swarm, "db"), /volume db-1 is being removed.*volume db-2 does not exist/s);
   });
 
-  it("place all their users on one node, also within one batch", async () => {
+  it("cause all tasks that use them to be placed on one node, even within one scheduling batch", async () => {
     await using swarm = createSwarm(3);
     await swarm.run(100);
     addVolume(swarm, "shared");
@@ -55,7 +55,7 @@ describe("volume objects", () => {
     assert.deepEqual([...listNodes(swarm, "a"), ...listNodes(swarm, "b")], Array(4).fill(nodeId));
   });
 
-  it("take no task that was planned concurrently with their removal", async () => {
+  it("keep a task pending if they are marked for removal while the task is being scheduled", async () => {
     await using swarm: FakeSwarm = new FakeSwarm({
       tamper: (changes) => {
         if (changes.some(({ table }) => table === "volumes")) addVolume(swarm, "data", true);
@@ -69,7 +69,7 @@ describe("volume objects", () => {
     assert.deepEqual(listNodes(swarm, "db"), [""]);
   });
 
-  it("follow a machine that joins again under a new node ID", async () => {
+  it("stay bound to a machine that rejoins under a new node ID", async () => {
     await using swarm = createSwarm(1);
     addVolume(swarm, "data");
     swarm.addService("db", withVolumes("data"));
@@ -84,7 +84,7 @@ describe("volume objects", () => {
     assert.equal(swarm.view.volumes.get("data")?.binding?.nodeId, "again");
   });
 
-  it("cannot be combined if they are on different nodes", async () => {
+  it("cannot be used by one task if they are on different nodes", async () => {
     await using swarm = createSwarm(2);
     for (const name of ["a", "b"]) {
       addVolume(swarm, name);
@@ -98,7 +98,7 @@ describe("volume objects", () => {
 });
 
 describe("node selectors", () => {
-  it("match own and well-known labels, and evict only global tasks", async () => {
+  it("match custom and well-known labels, and evict only global tasks when a label is removed", async () => {
     await using swarm = createSwarm(2);
     const NodeSelectors = [[...select("disk", "ssd"), ...select("kubernetes.io/arch", "amd64")]];
     const TaskTemplate = template({ Placement: { NodeSelectors } });
@@ -140,7 +140,7 @@ describe("affinity rules", () => {
     assert.match(explain(swarm, "app"), /affinity rules not satisfied on 4 nodes.*another zone/s);
   });
 
-  it("repel later tasks too, but only in the same namespace", async () => {
+  it("apply anti-affinity to tasks created later, but only in the same namespace", async () => {
     await using swarm = createSwarm(1);
     swarm.addService("db", withRule("db", "web", {}));
     await swarm.run(300);
@@ -152,7 +152,7 @@ describe("affinity rules", () => {
     assert.deepEqual([listNodes(swarm, "web"), listNodes(swarm, "other")], [[""], ["n1"]]);
   });
 
-  it("place a waiting task once the task that attracts it is placed", async () => {
+  it("schedule a pending task once the task that it has affinity for is scheduled", async () => {
     await using swarm = createSwarm(3);
     swarm.addService("web", withRule("web", "db", { Effect: "attract" }));
     await swarm.run(300);
@@ -162,7 +162,7 @@ describe("affinity rules", () => {
     assert.deepEqual(listNodes(swarm, "db"), Array(60).fill(listNodes(swarm, "web")[0]));
   });
 
-  it("outrank spreading as preferences, but exclude no node", async () => {
+  it("take priority over spreading when preferred, without excluding any node", async () => {
     await using swarm = createSwarm(2);
     swarm.addService("db", { TaskTemplate: template({ Labels: { app: "db" } }) });
     await swarm.run(300);

@@ -16,7 +16,7 @@ import {
 } from "./support/workloads.ts";
 
 describe("readiness", () => {
-  it("is stored with the time of each change, and explained", async () => {
+  it("is stored with the time of its last change and reported by `why`", async () => {
     let isReady = false;
     await using swarm = createSwarm(1, { ready: () => isReady });
     const timing = {
@@ -38,7 +38,7 @@ describe("readiness", () => {
     }
   });
 
-  it("is stored when only a container has restarted", async () => {
+  it("keeps its timestamp when only a container's restart count changes", async () => {
     let restarts = 0;
     await using swarm = createSwarm(1, { restarts: () => restarts });
     swarm.addService("app");
@@ -51,7 +51,7 @@ describe("readiness", () => {
   });
 
   for (const config of [updateConfig({ Order: "start-first" }), budget(1, 0)]) {
-    it(`delays a ${config.Budget ? "surge" : "start-first"} handover by MinReady`, async () => {
+    it(`keeps the old task until the new one has been ready for MinReady in a ${config.Budget ? "surge" : "start-first"} update`, async () => {
       await using swarm = createSwarm(2);
       const UpdateConfig = { ...config, MinReady: 3 * SECOND };
       swarm.addService("app", { TaskTemplate: template(), UpdateConfig });
@@ -64,7 +64,7 @@ describe("readiness", () => {
     });
   }
 
-  it("decides which replicas are scaled away", async () => {
+  it("causes unready replicas to be removed first when a service is scaled down", async () => {
     await using swarm = createSwarm(3, { ready: ({ slot }) => slot !== 1 });
     swarm.addService("app", replicas(3));
     await swarm.run(1_000);
@@ -104,7 +104,7 @@ describe("an update with a budget", () => {
   }
 
   for (const fix of ["a new version", "a rollback"]) {
-    it(`waits without a deadline, until ${fix} replaces the unready tasks`, async () => {
+    it(`ignores the update deadline and waits until ${fix} replaces the unready tasks`, async () => {
       await using swarm = createSwarm(2);
       const Labels = { "kvorum.update.deadline": "1s" };
       swarm.addService("app", {
@@ -157,7 +157,7 @@ describe("an update with a budget", () => {
     );
   });
 
-  it("creates no task until all old ones have ended, with Recreate", async () => {
+  it("creates no new task until all old tasks have ended when the strategy is Recreate", async () => {
     await using swarm = createSwarm(2, { stopMs: 2_000 });
     swarm.addService("app", {
       ...replicas(3),
@@ -178,7 +178,7 @@ describe("an update with a budget", () => {
     ["its old version below the partition", { Partition: 2 }, ["app:1", "app:1", "app:2"]],
     ["the new version in a manual update", { Manual: true }, ["app:2", "app:1", "app:1"]],
   ] as const) {
-    it(`gives an evicted slot ${name}`, async () => {
+    it(`replaces an evicted task with ${name}`, async () => {
       await using swarm = createSwarm(2);
       swarm.addService("app", {
         ...replicas(3),
@@ -200,7 +200,7 @@ describe("an update with a budget", () => {
 });
 
 describe("an evicted task", () => {
-  it("is replaced in its slot while it stops, regardless of the restart policy", async () => {
+  it("is replaced in the same slot while it is still stopping, regardless of the restart policy", async () => {
     await using swarm = createSwarm(2, { stopMs: 9_000, ready: ({ slot }) => slot !== 1 });
     const TaskTemplate = template({ RestartPolicy: { Condition: "none" } });
     swarm.addService("app", { ...replicas(3), TaskTemplate, UpdateConfig: budget(1, 0) });

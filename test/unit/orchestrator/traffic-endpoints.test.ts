@@ -64,7 +64,7 @@ function putEndpoint(swarm: FakeSwarm, change: Partial<ServiceEndpointSpec> = {}
 }
 
 describe("endpoints and routes in the routing table", () => {
-  it("select ready tasks across services, with each task's own named port", async () => {
+  it("select ready tasks from several services and resolve a named port for each task", async () => {
     await using swarm = await createSwarm();
     const table = new TrafficTable();
     const listTasks = (id: string) => {
@@ -101,7 +101,7 @@ describe("endpoints and routes in the routing table", () => {
     assert.deepEqual([services.map(({ id }) => id), ingress], [["blue"], undefined]);
   });
 
-  it("resolve rows and labels, and send private keys only to members", async () => {
+  it("include routes from both route objects and labels, and send private keys only to cluster members", async () => {
     await using swarm = await createSwarm();
     putEndpoint(swarm);
     const publisher = new RoutingTablePublisher(swarm.context);
@@ -137,7 +137,7 @@ describe("endpoints and routes in the routing table", () => {
   });
 });
 
-it("the route label lists routes, and an invalid one is named", () => {
+it("parses the routes in the route label and names an invalid route in the error", () => {
   assert.deepEqual(listLabelRoutes({ "kvorum.route": "Shop.test:80, *.a.test/x:81,/y:82" }), [
     { host: "shop.test", path: "/", port: 80 },
     { host: "*.a.test", path: "/x", port: 81 },

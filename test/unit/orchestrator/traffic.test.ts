@@ -26,7 +26,7 @@ const slots = ({ services }: TrafficChanges): readonly string[] =>
   services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
 
 describe("RoutingTablePublisher", () => {
-  it("sends a full table, then deltas, and a full table for another leader's version", async () => {
+  it("sends a full table and then deltas, and a full table again if the node's version came from another leader", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
     const first = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 1_000 });

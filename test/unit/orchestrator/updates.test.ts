@@ -185,7 +185,7 @@ describe("rolling updates", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1"]);
   });
 
-  it("undoes scaling on manual rollback, but keeps the replica count for a numbered version", async () => {
+  it("restores the old replica count on a manual rollback, but not on a rollback to a numbered version", async () => {
     await using swarm = await startSwarm(web(2));
     swarm.setImage("web", "web:2");
     await swarm.run(4_000);

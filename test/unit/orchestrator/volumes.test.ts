@@ -199,7 +199,7 @@ describe("a slot with a named local volume", () => {
     assert.match(swarm.running("db").join(), /^1@n[23]$/);
   });
 
-  it("is filled before lower-numbered slots without data when the service scales up", async () => {
+  it("is started before lower-numbered slots that have no data when the service scales up", async () => {
     await using swarm = await startDatabase({ Mode: { Replicated: { Replicas: 0 } } });
     swarm.putService({
       ...swarm.service("db"),
@@ -304,7 +304,7 @@ describe("a service that is removed and created again", () => {
 });
 
 describe("releasing a slot", () => {
-  it("starts it on another node, where it stays when the old node returns", async () => {
+  it("moves the slot to another node and keeps it there when the old node returns", async () => {
     await using swarm = await startDatabase();
     setReachable(swarm, "n1", false);
     await swarm.run(1_000);
@@ -320,7 +320,7 @@ describe("releasing a slot", () => {
     assert.deepEqual(swarm.running("db"), moved);
   });
 
-  it("binds it to the requested node", async () => {
+  it("binds the slot to the requested node", async () => {
     await using swarm = await startDatabase();
     scale(swarm, 0);
     await swarm.run(1_000);
@@ -330,7 +330,7 @@ describe("releasing a slot", () => {
     assert.deepEqual(swarm.running("db"), ["1@n3"]);
   });
 
-  it("lets an update proceed whose constraints exclude the bound node", async () => {
+  it("unblocks an update whose constraints exclude the slot's bound node", async () => {
     await using swarm = await startDatabase();
     swarm.setService("db", {
       TaskTemplate: template("db:1", { Placement: { Constraints: ["node.id==n2"] } }),

@@ -8,7 +8,7 @@ import { createServerConfig, TestCluster } from "./cluster.ts";
 
 const SELF = "00000000-0000-4000-8000-000000000002";
 
-/** Creates the promise tracker of a server with the given last log index. */
+/** Creates a `BootstrapPromises` tracker for a server whose log ends at the given index. */
 function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapPromises {
   const status = {
     id: asNodeId(SELF),
@@ -22,7 +22,7 @@ function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapPromi
 }
 
 describe("BootstrapPromises", () => {
-  it("commits to only one coordinator and server set until that promise expires", () => {
+  it("promises to bootstrap with only one coordinator and server set until the promise expires", () => {
     const at = { nowMs: 0 };
     const promises = createPromises(at);
     const one = { founder: "a", servers: ["a", SELF, "c"] };

@@ -26,7 +26,7 @@ function createFakeRaft() {
 }
 
 describe("loss of leader contact", () => {
-  it("is reported after a long absence of a leader but not during a short election", () => {
+  it("is reported after a long period without a leader, but not during a short election", () => {
     const clock = new ManualClock();
     const raft = createFakeRaft();
     let lost = 0;

@@ -62,7 +62,8 @@ describe("synchronous read fast path", () => {
   ): Promise<{ readonly later: Later<Found> }> => {
     const { found } = await atLeader(name, { minIndex, maxWaitMs }, onCancel);
     assert.ok(found instanceof Later);
-    return { later: found }; // wrapped, because a bare thenable would be awaited
+    // Wrap the result, because returning a thenable directly would cause it to be awaited.
+    return { later: found };
   };
 
   it("responds synchronously on the leader, and on a follower for stale reads", async () => {

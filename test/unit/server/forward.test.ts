@@ -47,7 +47,10 @@ class Follower {
   }
 }
 
-/** Creates a call with a scripted response per server. Servers without one never respond. */
+/**
+ * Creates a call with a scripted response for each server. A server that has no scripted response
+ * never responds.
+ */
 function createCall(reads: boolean, responses: Readonly<Record<string, () => Promise<string>>>) {
   const asked: string[] = [];
   const cancel = new CallCancellation();

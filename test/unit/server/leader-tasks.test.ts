@@ -6,7 +6,10 @@ import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/ta
 import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** Runs one duty whose cleanup lasts until the test finishes it, and records what the duty does. */
+/**
+ * Runs one leader task and records its starts and stops. The task's cleanup blocks until the test
+ * completes it.
+ */
 function createServer() {
   const clock = new ManualClock();
   const events: string[] = [];
@@ -51,13 +54,13 @@ function createServer() {
   return { clock, events, duties, become, finishCleanup };
 }
 
-describe("Duties", () => {
+describe("leader tasks", () => {
   for (const roles of [
     ["leader"],
     ["follower", "leader"],
     ["follower", "leader", "follower", "leader"],
   ] as const) {
-    it(`start only after the first term has ended, when the server becomes ${roles.join(", ")}`, async () => {
+    it(`restart only after the first term's cleanup has finished, when the server becomes ${roles.join(", ")}`, async () => {
       const { events, become, finishCleanup } = createServer();
       await become("leader");
       for (const role of roles) await become(role);
@@ -67,7 +70,7 @@ describe("Duties", () => {
     });
   }
 
-  it("end the version negotiation if an earlier term may be waiting for it", async () => {
+  it("end version negotiation if the cleanup of an earlier term may be waiting for the negotiation", async () => {
     const { clock, events, become } = createServer();
     await become("leader");
     clock.advanceTo(VERSION_NEGOTIATION_MS);
@@ -77,7 +80,7 @@ describe("Duties", () => {
     assert.deepEqual(events, ["start 1", "negotiation ended"]);
   });
 
-  it("are disposed only after a term that was lost earlier has ended", async () => {
+  it("finish disposing only after the cleanup of a previous term has completed", async () => {
     const { events, duties, become, finishCleanup } = createServer();
     await become("leader");
     await become("follower");

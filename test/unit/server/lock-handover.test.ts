@@ -38,7 +38,7 @@ function createHandover(waiting: number): {
 }
 
 describe("LockHandover", () => {
-  it("notifies the longest waiter first and the others after a delay", () => {
+  it("notifies the longest-waiting client first and the remaining waiters after a delay", () => {
     const { clock, told, look } = createHandover(3);
     assert.deepEqual(look(entry("", 1)), [false, true, true]);
     clock.advanceTo(LOCK_HANDOVER_GRACE_MS);
@@ -60,7 +60,7 @@ describe("LockHandover", () => {
     assert.deepEqual(look(entry("c", 99)), [false]);
   });
 
-  it("does not defer a value change by the holder or a deletion", () => {
+  it("notifies waiters immediately when the holder changes the value or the key is deleted", () => {
     const { turns, look } = createHandover(2);
     assert.deepEqual(look(entry("a", 1)), [false, false]);
     assert.deepEqual(look(undefined), [false, false]);

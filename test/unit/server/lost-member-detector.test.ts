@@ -61,7 +61,7 @@ describe("LostMemberDetector", () => {
     createMember("c", "left"),
   ];
 
-  it("marks a member as failed once enough peers have suspected it long enough, until it refutes", () => {
+  it("marks a member as failed after enough peers have suspected it for long enough, until the member refutes the suspicion", () => {
     const { clock, accuse, refute, lost } = setUp();
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
@@ -82,7 +82,7 @@ describe("LostMemberDetector", () => {
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 2]);
   });
 
-  it("is reported as back when it was lost only between two polls", () => {
+  it("reports a change when a member is lost and recovers between two polls", () => {
     const { clock, accuse, refute, lost } = setUp();
     let changes = 0;
     using _listening = lost.onChange(() => changes++);

@@ -112,7 +112,8 @@ describe("prepared query templates", () => {
         { service: template },
       );
       const rendered = (): string => {
-        checkTemplate(stored); // as on creation
+        // Validate the template first, as the server does when a query is created.
+        checkTemplate(stored);
         return renderQueryTemplate(stored, "geo-db-42").service.service;
       };
 

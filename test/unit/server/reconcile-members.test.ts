@@ -25,8 +25,8 @@ function member(id: Member["id"]): Member {
 }
 
 /**
- * Reconciles one member. If `hasAgent` is set, its agent registers just before the leader's
- * registration is applied.
+ * Reconciles one member. If `hasAgent` is set, the member's agent registers itself just before the
+ * leader's registration of that member is applied.
  */
 async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true): Promise<void> {
   const noop = (): void => {};

@@ -53,7 +53,7 @@ describe("a single server", () => {
       options: WRITE,
     });
 
-  it("ends lock delays when a restore brings the lock's holder back", async () => {
+  it("clears lock delays when a snapshot restore brings back the lock holder", async () => {
     const holder = await session({ lockDelayNs: 30_000_000_000 });
     assert.equal(await lock("restored lock", holder), true);
     const backup: Uint8Array[] = [];
@@ -133,7 +133,7 @@ describe("a single server", () => {
 
     const tookMs = performance.now() - began;
     assert.equal(response.meta.index, meta.index);
-    // no upper bound, because a busy machine can be arbitrarily late
+    // There is no upper bound, because timers on a busy machine can be arbitrarily late.
     assert.ok(tookMs >= 159, `${tookMs} ms`);
   });
 
@@ -225,8 +225,8 @@ describe("a single server", () => {
     const ttlMs = 1_000;
     const id = await session({ ttl: `${ttlMs}ms` });
     assert.equal(await lock("ttl", id), true);
-    // Renew for longer than the session would otherwise live. It may expire early only if the
-    // machine stalls for a whole TTL.
+    // Keep renewing for longer than the session would last without renewal. The session can expire
+    // early only if the machine stalls for a whole TTL.
     let began = performance.now();
     for (const end = began + 2.2 * ttlMs; performance.now() < end; ) {
       await sleep(ttlMs / 5);
@@ -279,7 +279,7 @@ describe("a single server", () => {
     assert.equal((await get("leader")).value?.session, "");
   });
 
-  it("grants a contended lock to one session and writes no log entries for the others", async () => {
+  it("grants a contended lock to one session and writes no log entries for the losing sessions", async () => {
     const sessions = await Promise.all(Array.from({ length: 8 }, () => session()));
 
     let round = 0;

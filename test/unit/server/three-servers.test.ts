@@ -273,7 +273,7 @@ describe("operator Raft commands", () => {
     await put(again, "back", "1");
   });
 
-  it("rejects adding a server that has its own log or is unreachable", async () => {
+  it("rejects adding a server that already has a log or is unreachable", async () => {
     await using cluster = await TestCluster.start(1);
     await using other = await TestCluster.start(1, {
       nodeId: "00000000-0000-4000-8000-0000000000ff",

@@ -28,7 +28,8 @@ function watchLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRu
         : getWorstResult(checks),
     );
   };
-  // Listeners fire in the middle of an update, so evaluate after it has finished.
+  // Listeners fire in the middle of a state update, so defer the evaluation until the update has
+  // finished.
   let due: Disposable | undefined;
   const soon = (): void => {
     due ??= clock.after(0, () => {

@@ -29,8 +29,8 @@ export function startDockerCheck(job: CheckJob, dependencies: CheckDependencies)
 }
 
 /**
- * The exec of an earlier run that may still be running. Disconnecting does not stop an exec, and
- * the Docker API has no call to kill one.
+ * Tracks the Docker exec that the check last started, which may still be running. Disconnecting
+ * does not stop an exec, and the Docker API cannot kill one.
  */
 interface LastExec {
   id: string | undefined;
@@ -91,9 +91,9 @@ async function run(
 }
 
 /**
- * Calls the Engine API's exec endpoints. It uses the checks' web client instead of
- * `docker/engine.ts` so that errors match Consul's, and long or unfinished output is truncated
- * instead of rejected.
+ * Calls the Engine API's exec endpoints. This class uses the health checks' HTTP client instead of
+ * `docker/engine.ts` for two reasons: errors must match Consul's, and long or unfinished output
+ * must be truncated instead of rejected.
  */
 class ExecClient {
   readonly #web: WebClient;

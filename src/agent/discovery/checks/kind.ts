@@ -28,8 +28,8 @@ export function getCheckKind(check: CheckDefinition): CheckKind | undefined {
 }
 
 /**
- * Returns the check type that the API reports. Consul uses a different precedence here than for
- * running the check.
+ * Returns the check type that the API reports. If a definition specifies several types, the
+ * reported type can differ from the type that runs, as in Consul.
  */
 export function getCheckType(check: CheckDefinition): string {
   const repeats = check.intervalMs > 0;

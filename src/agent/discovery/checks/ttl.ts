@@ -12,8 +12,7 @@ export class TtlCheck implements CheckRunner {
   #lastOutput = "";
 
   /**
-   * Starts the TTL timer. After an agent restart, `remainingMs` is the time left until the last
-   * update expires.
+   * Starts the TTL timer. After an agent restart, `remainingMs` is the unexpired part of the TTL.
    */
   constructor(job: CheckJob, dependencies: CheckDependencies, remainingMs = job.definition.ttlMs) {
     this.#job = job;

@@ -12,8 +12,8 @@ export interface IptablesHook {
   readonly chain: string;
   readonly rule: string;
   /**
-   * An existing rule to insert the hook after. If it is not in the chain, the hook is inserted at
-   * the top.
+   * The existing rule after which the hook is inserted. If the chain does not contain that rule,
+   * the hook is inserted at the top.
    */
   readonly after?: string;
 }
@@ -58,7 +58,8 @@ export function parseIptablesSave(saved: string): IptablesTables {
 /**
  * Returns the input for `iptables-restore --noflush` that turns `actual` into `desired`, or no
  * lines if they match. Chains that are already correct are not rewritten, which preserves their
- * round-robin position. Chains that `owns` accepts are deleted if they are not desired.
+ * round-robin position. A chain that is missing from `desired` is deleted only if `owns` returns
+ * true for it.
  */
 export function planIptablesChanges(
   actual: IptablesTables,

@@ -86,7 +86,8 @@ export class Forwarder implements Disposable {
       response.off("close", abort);
       const isRepeatable = !hasBody(request) && IDEMPOTENT_METHODS.has(request.method ?? "");
       if (isSent && !isRepeatable) sendStatus(response, 502);
-      // A pooled connection that was closed says nothing about the task.
+      // A closed pooled connection does not mean that the task has failed, so the task stays
+      // eligible for the retry.
       else if (outgoing.reusedSocket) this.forward(exchange, tried, attempt + 1);
       else {
         balancer.markFailed(backend);
@@ -116,7 +117,10 @@ export class Forwarder implements Disposable {
     return outgoing;
   }
 
-  /** Delays sending until the task has accepted, so that a refused request is still unread. */
+  /**
+   * Delays sending until the task has accepted the connection. If the task refuses, the request
+   * body is still unread and can be sent to another task.
+   */
   #onceConnected(outgoing: ClientRequest, send: () => void): void {
     outgoing.on("socket", (socket) => {
       if (!socket.connecting) {
@@ -149,12 +153,14 @@ function relayResponse(incoming: IncomingMessage, response: ServerResponse): voi
   try {
     response.writeHead(incoming.statusCode ?? 0, buildResponseHeaders(incoming));
   } catch {
-    // Node.js parses some responses that it refuses to send, such as a status below 100.
+    // Node.js can parse some responses that it cannot send, such as those with a status code below
+    // 100.
     incoming.destroy();
     sendStatus(response, 502);
     return;
   }
-  // A stream of events may send its first data much later than its headers.
+  // Flush the headers now, because a streaming response may not send its first data until much
+  // later.
   if (incoming.headers["content-length"] === undefined) response.flushHeaders();
   incoming.on("error", () => response.destroy());
   incoming.pipe(response);

@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
 
-/** Headers that describe one connection (RFC 9110 §7.6.1). Node.js encodes chunks again itself. */
+/**
+ * Hop-by-hop headers (RFC 9110 §7.6.1). Node.js reapplies chunked encoding when it forwards a body.
+ */
 const HOP_HEADERS = new Set([
   "connection",
   "keep-alive",
@@ -22,10 +24,13 @@ const REQUEST_OMITTED = new Set([
   "x-forwarded-proto",
   "x-real-ip",
 ]);
-/** Without these headers, a task would read a request's body as another request. */
+/**
+ * Headers that delimit the request body. They must be forwarded, or the task would parse the body
+ * as another request.
+ */
 const FRAMING_HEADERS = new Set(["content-length", "transfer-encoding"]);
 
-/** The host and the path with its query that a request addresses. */
+/** The target of a request: its host, and its path including the query string. */
 export interface RequestTarget {
   readonly authority: string;
   readonly path: string;

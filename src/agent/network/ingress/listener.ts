@@ -28,7 +28,10 @@ export interface IngressListenerOptions {
   readonly onRequest: (exchange: Exchange) => void;
 }
 
-/** One port of the ingress proxy. While another program holds the port, it keeps trying. */
+/**
+ * Listens on one port of the ingress proxy. If another program is using the port, the listener
+ * retries until the port is free.
+ */
 export class IngressListener implements Disposable {
   readonly #server: Server;
   readonly #options: IngressListenerOptions;
@@ -36,7 +39,10 @@ export class IngressListener implements Disposable {
   #isWanted = false;
   #hasWarned = false;
   #retryTimer: Disposable | undefined;
-  /** The latest change. Changes run in order and never reject. */
+  /**
+   * The most recent operation that opens or closes the port. These operations run in order and
+   * never reject.
+   */
   #changing: Promise<void> = Promise.resolve();
 
   constructor(server: Server, options: IngressListenerOptions) {
@@ -108,7 +114,10 @@ export class IngressListener implements Disposable {
   }
 }
 
-/** Creates a response for an upgrade request, which is used unless a task accepts the upgrade. */
+/**
+ * Creates a response object for an upgrade request. The proxy uses this object to respond if no
+ * task accepts the upgrade.
+ */
 function toUpgrade(request: IncomingMessage, head: Buffer): Exchange {
   const { socket } = request;
   socket.on("error", () => undefined); // handled by the close event

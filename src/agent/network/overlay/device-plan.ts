@@ -51,8 +51,9 @@ export function planDevices(
 }
 
 /**
- * Returns the lines that configure a port of a bridge. The alias records the port's network in case
- * the bridge is deleted. Hairpin mode lets a container reach itself by its service's address.
+ * Returns the commands that configure a bridge port. The device alias stores the bridge's name, so
+ * that the port's network is still known if the bridge is deleted. Hairpin mode lets a container
+ * reach itself through its service's address.
  */
 export function buildBridgePortCommands(port: string, bridge: string): readonly string[] {
   return [`link set ${port} alias ${bridge}`, `link set ${port} up type bridge_slave hairpin on`];

@@ -22,9 +22,14 @@ import {
 export interface OverlayDevicesOptions {
   readonly kernel: KernelNetworkClient;
   readonly clock: Clock;
-  /** The agent's process, whose namespace receives the container's end of each veth pair. */
+  /**
+   * The agent's process ID. The container end of each veth pair is initially placed in the network
+   * namespace of this process.
+   */
   readonly processId: number;
-  /** Looks up the network of devices that a previous run of the agent created. */
+  /**
+   * Finds a network by VXLAN ID. Used to adopt devices that a previous run of the agent created.
+   */
   findNetwork(vxlanId: number): EngineNetwork | undefined;
 }
 
@@ -53,8 +58,8 @@ export class OverlayDevices {
   readonly #kernel: KernelNetworkClient;
   readonly #networks = new Map<number, LocalNetwork>();
   /**
-   * Creation times of veth pairs whose container end Docker Engine may not have moved into the
-   * container yet.
+   * Creation times of recent veth pairs. Docker Engine may not have moved these devices into their
+   * containers yet.
    */
   readonly #joining = new Map<string, number>();
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
@@ -100,7 +105,10 @@ export class OverlayDevices {
     });
   }
 
-  /** Deletes a container's veth pair, and the network's devices after the last container. */
+  /**
+   * Deletes a container's veth pair. If no other local container uses the network, also deletes the
+   * network's devices.
+   */
   detach(endpointId: string): Promise<void> {
     return this.#queue.run(async () => {
       const port = getBridgePortName(endpointId);

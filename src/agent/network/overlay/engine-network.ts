@@ -29,7 +29,10 @@ export interface EngineNetwork {
   readonly subnets: readonly string[];
   /** Gateway addresses with prefix lengths. They are the same on every node. */
   readonly gateways: readonly string[];
-  /** Further subnets that members reach through this network: the virtual IPs of endpoints. */
+  /**
+   * Additional subnets that containers reach through this network. These subnets contain the
+   * virtual IPs of endpoints.
+   */
   readonly routes?: readonly string[];
   readonly internal: boolean;
   /** Whether traffic between nodes goes through the encrypted tunnel. */

@@ -47,8 +47,8 @@ export interface BatchCommands {
 }
 
 /**
- * Computes the commands that update a VXLAN device's forwarding database and its neighbor entries,
- * which it uses for proxy ARP.
+ * Computes the commands that update a VXLAN device's forwarding database and neighbor table. The
+ * device uses the neighbor table for proxy ARP.
  */
 export function planForwardingChanges(
   vxlanId: number,

@@ -30,11 +30,14 @@ export interface HostLinksOptions {
 export class HostLinks implements AsyncDisposable {
   readonly #options: HostLinksOptions;
   readonly #reconciler: Reconciler;
-  /** IDs of the networks to join. Until they are known, the node stays in its current networks. */
+  /** IDs of the networks to join. Until this is set, the node stays in its current networks. */
   #wanted: ReadonlySet<string> | undefined;
   /** The address of each device that this run of the agent has configured. */
   readonly #configured = new Map<string, string>();
-  /** Whether the host is known to have no link, not even from a previous run. */
+  /**
+   * Whether the host is known to have no overlay devices, including devices left by a previous run
+   * of the agent.
+   */
   #isClean = false;
 
   constructor(options: HostLinksOptions) {
@@ -73,7 +76,8 @@ export class HostLinks implements AsyncDisposable {
     });
     const retained = joined.filter(({ row }) => this.#wanted?.has(row.id) ?? true);
     const changed = await this.#syncDevices(retained, verify);
-    // The cluster's next update reflects these requests and triggers another pass.
+    // The attach and detach requests below cause a cluster update, which triggers another
+    // reconciliation.
     for (const { row, address } of joined.filter((link) => !retained.includes(link)))
       await cluster.detach(row.id, address.split("/")[0] ?? "");
     for (const id of this.#wanted ?? [])
@@ -122,7 +126,7 @@ export class HostLinks implements AsyncDisposable {
     const peer = await this.#options.join(network, getEndpointId(device));
     const mac = deriveContainerMac([address.split("/")[0] ?? ""]);
     const subnets = [...network.subnets, ...(network.routes ?? [])];
-    // Routes are appended, so that a route of the host to the same subnet keeps its precedence.
+    // Append the routes, so that an existing host route to the same subnet takes precedence.
     const lines = [
       `link set ${peer} name ${device} address ${mac}`,
       `addr add ${address} dev ${device} noprefixroute`,
@@ -138,12 +142,16 @@ export class HostLinks implements AsyncDisposable {
   async #remove(device: string): Promise<void> {
     this.#configured.delete(device);
     await this.#options.leave(getEndpointId(device));
-    // The device is left only if its bridge is unknown to this run.
+    // `leave` normally deletes the device. The device still exists only if this run of the agent
+    // does not know its bridge.
     await this.#options.kernel.run("ip", "link", "del", device).catch(ignoreFailure);
   }
 }
 
-/** Returns a link's endpoint ID. Docker Engine's IDs are hexadecimal, so they never collide. */
+/**
+ * Returns the endpoint ID for a host device. The result cannot collide with Docker Engine's
+ * endpoint IDs, which are hexadecimal.
+ */
 function getEndpointId(device: string): string {
   return `host${device.slice(HOST_LINK_PREFIX.length)}`;
 }

@@ -64,7 +64,8 @@ export class KernelNetworkClient {
 
   /** Checks that the agent has the tools, privileges and kernel support for overlay networks. */
   async probe(): Promise<void> {
-    // The temporary namespace disappears with the command, together with the devices.
+    // The probe needs no cleanup, because the kernel deletes the temporary namespace and its
+    // devices when the command exits.
     const script =
       "ip link add probe0 type bridge && ip link add probe1 master probe0 type vxlan id 1 dstport 4789 && bridge fdb show";
     await this.run("unshare", "--net", "sh", "-c", script);

@@ -8,8 +8,8 @@ import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
 const FILE = "overlay.json";
 
 /**
- * The networks that Docker Engine has created with this driver. The engine reports each network
- * only once, so they are persisted to a file.
+ * Stores the networks that Docker Engine has created with this driver. The networks are persisted
+ * to a file, because the engine reports each one only once.
  */
 export class KnownNetworks {
   readonly #files: Files;

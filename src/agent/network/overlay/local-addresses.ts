@@ -38,8 +38,9 @@ export class LocalAddresses implements AddressSource {
   /** Addresses to release as soon as a server is reachable. */
   readonly #pendingReleases = new Set<string>();
   /**
-   * Release times of task addresses. `docker restart` releases a container's address and requests
-   * it again, and the cluster may have ended the task in between.
+   * The time at which each task address was released. A released address stays reserved briefly,
+   * because `docker restart` releases the address and requests it again, possibly after the cluster
+   * has ended the task.
    */
   readonly #released = new Map<string, number>();
 
@@ -70,8 +71,8 @@ export class LocalAddresses implements AddressSource {
     const key = `${networkId} ${address}`;
     const wasAllocated = this.#allocated.delete(key);
     const isTask = this.#tasks.delete(key) || this.#isKnownTask(networkId, address);
-    // Only task containers can join a non-attachable network, including tasks started before this
-    // agent process.
+    // Only task containers can join a non-attachable network. An address on such a network
+    // therefore belongs to a task, even if the task started before this agent process.
     const onlyTasks =
       !wasAllocated &&
       this.#options.getLatestNetworks()?.attachable.some(({ id }) => id === networkId) === false;

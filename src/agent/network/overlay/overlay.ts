@@ -54,7 +54,8 @@ const SOCKET_DIRECTORY = "/run/docker/plugins";
 const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
 /**
  * Responses to serve while the agent is down. Docker Engine retries an unanswered plugin call for
- * 15 s, and stopping a container takes three calls. An error response lets it continue immediately.
+ * 15 s, and stopping a container takes three calls. An error response lets the engine continue
+ * immediately.
  */
 const OFFLINE_RESPONSES = {
   responses: { "/Plugin.Activate": JSON.stringify(ACTIVATED) },
@@ -95,7 +96,7 @@ export class Overlay {
    * source address identifies the container.
    */
   readonly network: Network = new NamespaceNetwork(namespacePath(OVERLAY_NAMESPACE));
-  /** The file of that namespace. */
+  /** Path of the overlay network namespace file. */
   readonly namespace = namespacePath(OVERLAY_NAMESPACE);
   /** Virtual IPs. Each service has one on each of its networks. */
   readonly virtualAddresses: VirtualAddresses;
@@ -234,8 +235,8 @@ export class Overlay {
     const encrypted = isEncryptedNetwork(network);
     if (encrypted) await this.#tunnel.check();
     const option = parseMtuOption(network.spec.Options);
-    // Earlier versions accepted an invalid MTU option, so only warn to keep existing networks
-    // working.
+    // Earlier versions accepted an invalid MTU option. Log a warning instead of failing, so that
+    // existing networks keep working.
     if (option === "invalid")
       this.#options.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, {
         network: network.spec.Name,
@@ -314,8 +315,8 @@ export class Overlay {
   }
 
   /**
-   * Withdraws the attachable networks from standalone containers. Called when the node leaves its
-   * cluster.
+   * Makes the attachable networks unavailable to standalone containers. Called when the node leaves
+   * its cluster.
    */
   withdrawAttachable(): void {
     this.#onAttachable([]);
@@ -386,7 +387,8 @@ export class Overlay {
     await this.#updateForwardingTables();
     this.#resolveFirstUpdate();
     this.#onAttachable(latest.attachable);
-    // A pass handles its own errors, and may wait for a server.
+    // Do not await the reconciliation, because it may block until a server is reachable. It handles
+    // its own errors.
     void this.hostLinks.renew();
     await this.#addresses.flushReleases();
     await this.#syncTunnel(latest, source);

@@ -31,7 +31,8 @@ const UDP = "KVORUM-UDP";
 const TRIAL = "KVORUM-TRIAL";
 
 const HOOKS: readonly IptablesHook[] = [
-  // The rules need forwarding enabled, but no packet may be routed from one network to another.
+  // Load balancing requires IP forwarding, so this rule is needed to prevent routing between
+  // networks.
   { table: "filter", chain: "FORWARD", rule: "-m physdev ! --physdev-is-bridged -j DROP" },
   { table: "raw", chain: "PREROUTING", rule: `-p udp -j ${UDP}` },
   { table: "nat", chain: "PREROUTING", rule: `-j ${SERVICES}` },
@@ -106,7 +107,8 @@ function buildEndpointAddress(
 ): VirtualAddress {
   const tasks = all.filter(({ networks }) => networks.length > 0);
   const rules = ports.flatMap(({ protocol, port }) => {
-    // One rule that needs a missing kernel module would fail all rules.
+    // Skip SCTP. Its kernel module may be missing, and one failing rule would prevent all rules
+    // from being applied.
     if (protocol === "sctp") return [];
     const targets = tasks.flatMap(({ host, ports: own }) =>
       own
@@ -122,7 +124,7 @@ function buildEndpointAddress(
   return { networkId, address, tasks: reached, rules };
 }
 
-/** Extends round-robin rules so that each task remembers its clients and receives them again. */
+/** Adds session affinity to round-robin rules, so that a returning client reaches the same task. */
 function addAffinity(rules: readonly string[], address: string): readonly string[] {
   const getList = (rule: string): string =>
     `--name ${address}-${getRuleTarget(rule)} --mask 255.255.255.255 --rsource`;

@@ -32,13 +32,13 @@ export function isTunnelKey(text: string): boolean {
 }
 
 /**
- * The WireGuard tunnel (kernel or userspace) for encrypted networks. It is the only route out of
- * the namespace that those networks' VXLAN devices send from, so their packets are dropped if the
- * tunnel is down.
+ * Manages the WireGuard tunnel (kernel or userspace) for encrypted networks. The VXLAN devices of
+ * encrypted networks send from a namespace whose only route is the tunnel. If the tunnel is down,
+ * packets are therefore dropped.
  *
- * WireGuard rotates its session keys every two minutes. The node's static key is kept for the
- * lifetime of the tunnel: replacing it would interrupt every connection, and it cannot be used to
- * decrypt past traffic.
+ * The node's static key is not rotated while the tunnel exists, because a new key would interrupt
+ * every connection. A leaked static key cannot decrypt past traffic, since WireGuard rotates its
+ * session keys every two minutes.
  */
 export class Tunnel {
   readonly #kernel: KernelNetworkClient;
@@ -207,8 +207,8 @@ export class Tunnel {
         ...[`AllowedIPs = ${address}`, `PersistentKeepalive = ${TUNNEL_KEEPALIVE_S}`],
       ]),
     ];
-    // `wg` opens its input by path. That works for a pipe but not for the socket that Node.js uses
-    // as stdin.
+    // `wg` opens its input by path. Node.js provides stdin as a socket, which cannot be opened by
+    // path, so the input must go through a pipe.
     await this.#kernel.runWithInput(
       lines,
       "ip",

@@ -108,7 +108,7 @@ export class VirtualAddresses implements AsyncDisposable {
       written !== undefined &&
       planIptablesChanges(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
     let repaired = false;
-    // Without containers the rules have no effect, so an idle node does not verify them.
+    // Skip verification on a node without containers, because the rules have no effect there.
     if (!isCurrent || (verify && networks.size > 0)) {
       this.#written = undefined;
       const actual = await kernel.firewall.read();

@@ -17,7 +17,10 @@ export class Balancer {
   /** Task IDs by client address, with the least recently seen client first. */
   readonly #affinity = new Map<string, string>();
   readonly #clock: Clock;
-  /** Unreachable tasks, mapped to the time until which they are tried last. */
+  /**
+   * Maps each unreachable task to a deadline. Until that deadline, the balancer tries all other
+   * tasks first.
+   */
   readonly #failed = new Map<string, number>();
   #backends: readonly Backend[] = [];
   #nextIndex: number;

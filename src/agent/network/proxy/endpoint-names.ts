@@ -20,7 +20,7 @@ const EMPTY: EndpointRecords = { kind: "records", addresses: [], services: [] };
 
 /** Resolves the names of endpoints under `cluster.local`, following the Kubernetes DNS schema. */
 export class EndpointNames {
-  /** Whether a task on this node searches the domain. */
+  /** Whether any task on this node has the cluster domain in its DNS search list. */
   hasClients = false;
   readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
   readonly #byName = new Map<string, TrafficService>();
@@ -37,7 +37,10 @@ export class EndpointNames {
     if (after?.endpoint !== undefined) this.#byName.set(after.name.toLowerCase(), after);
   }
 
-  /** The network that all endpoints share, or nothing if there is no endpoint or no such network. */
+  /**
+   * The ID of the network that all endpoints share. The list is empty if there are no endpoints or
+   * they have no network.
+   */
   get networkIds(): readonly string[] {
     const [first] = this.#byName.values();
     return first?.endpoint?.networkId ? [first.endpoint.networkId] : [];
@@ -48,8 +51,9 @@ export class EndpointNames {
   }
 
   /**
-   * Returns a name's records, or `undefined` if it is outside the domain. While nothing uses the
-   * domain, all names are outside it, since the host's name servers may serve it.
+   * Returns the records of a name, or `undefined` if the name is outside the cluster domain. If no
+   * endpoint or task uses that domain, always returns `undefined`, because the host's name servers
+   * may serve the same domain.
    */
   find(query: string): EndpointRecords | undefined {
     const name = query.toLowerCase();
@@ -106,7 +110,10 @@ function toRecords(
     : { kind: "records", addresses: [...new Set(addresses)], services };
 }
 
-/** Lists the SRV targets of the ports whose `_NAME._PROTOCOL` label is accepted. */
+/**
+ * Lists the SRV targets of an endpoint's ports. A port is included if `accepts` returns true for
+ * its `_NAME._PROTOCOL` label.
+ */
 function listServices(
   { name, endpoint, tasks }: TrafficService,
   accepts: (label: string) => boolean,
@@ -118,7 +125,8 @@ function listServices(
   if (endpoint?.address !== "") return ports.map(({ port }) => ({ target: domain, port }));
   return tasks.flatMap((task) => {
     const target = `${listInstanceNames(task)[0]}.${domain}`;
-    // Clients look up the members of a headless endpoint even if it declares no port.
+    // A headless endpoint without ports still needs SRV records, because clients use them to
+    // discover its members.
     if (endpoint.ports.length === 0) return accepts("") ? [{ target, port: 0 }] : [];
     return task.ports
       .filter((own) =>

@@ -10,7 +10,7 @@ import { getBackends } from "./table.ts";
 
 const NO_ROUTES: TrafficIngress = { routes: [], certificates: [] };
 
-/** Holds the cluster's HTTP routes, and loads the ingress proxy when the first one appears. */
+/** Holds the cluster's HTTP routes, and loads the ingress proxy when the first route is added. */
 export class IngressController implements Disposable {
   readonly #options: IngressOptions;
   readonly #load: ((options: IngressOptions) => Promise<IngressProxy>) | undefined;
@@ -57,7 +57,10 @@ export class IngressController implements Disposable {
     this.#config = ingress ?? (whole ? NO_ROUTES : this.#config);
   }
 
-  /** Applies the configuration, and opens those of its ports that no service publishes. */
+  /**
+   * Applies the ingress configuration and opens the ingress ports, except for any port that a
+   * service publishes.
+   */
   async sync(isPublished: (port: number) => boolean): Promise<void> {
     if (this.ports.length > 0) this.#loading ??= this.#load?.(this.#options);
     this.#proxy = await this.#loading;
@@ -72,7 +75,10 @@ export class IngressController implements Disposable {
   }
 }
 
-/** Returns the tasks behind a route, at their host ports or else at their overlay addresses. */
+/**
+ * Returns the backends of a route. Each backend uses its task's host port if there is one, and
+ * otherwise the task's overlay address.
+ */
 export function getRouteBackends(service: TrafficService, port: number): readonly Backend[] {
   const mapped = getBackends(service, { TargetPort: port, Protocol: "tcp" }, "");
   const mappedIds = new Set(mapped.map(({ taskId }) => taskId));

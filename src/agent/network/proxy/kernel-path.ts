@@ -17,8 +17,8 @@ export interface KernelForwarderOptions {
 
 /**
  * Forwards connections from other machines to tasks with iptables. This is faster than proxying,
- * but bypasses the agent's metrics. The agent keeps listening on the ports to serve local clients,
- * and all clients while no task is available.
+ * but bypasses the agent's metrics. The agent still listens on the ports: it handles local clients,
+ * and also remote clients while no task is available.
  */
 export class KernelForwarder implements Disposable {
   readonly #families: readonly {

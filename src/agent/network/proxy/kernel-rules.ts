@@ -8,8 +8,8 @@ export interface KernelRoute {
   readonly port: number;
   readonly backends: readonly Backend[];
   /**
-   * Whether all tasks run on this node. Responses then pass through this node anyway, so the
-   * client's address is preserved.
+   * Whether all tasks run on this node. If so, responses pass through this node without
+   * masquerading, and tasks see the client's real address.
    */
   readonly isLocal: boolean;
   /** Maximum time to wait for the connections of a removed task to finish. */
@@ -53,8 +53,8 @@ export const PUBLISH_CHAINS = {
 } as const;
 const PORT_CHAIN = "KVORUM-PORT-";
 /**
- * Connection marks. A `masqueraded` connection may go to another node, so its responses must return
- * through this one.
+ * Conntrack marks. `masqueraded` marks a connection that may be forwarded to another node, and
+ * whose responses must return through this node.
  */
 export const CONNECTION_MARKS = {
   masqueraded: "0x4b560000/0xffff0000",
@@ -96,8 +96,8 @@ export function isPublishChain(chain: string): boolean {
 export type PortChains = ReadonlyMap<string, KernelRoute>;
 
 /**
- * Returns the routes that have a backend of this IP version. The agent's listener accepts
- * connections for the other routes and waits for a task.
+ * Returns the routes that have a backend of this IP version. A route without such a backend gets no
+ * chain, so the agent's listener accepts its connections and waits for a task.
  */
 export function buildPortChains(
   routes: readonly KernelRoute[],

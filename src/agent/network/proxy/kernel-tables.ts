@@ -17,7 +17,10 @@ import {
 } from "./kernel-rules.ts";
 import { PROBE_TIMEOUT_MS } from "./limits.ts";
 
-/** Nothing listens on this port, so a successful connection proves that it was redirected. */
+/**
+ * The port used to test NAT. Nothing listens on it, so a connection succeeds only if the kernel
+ * redirects the connection.
+ */
 const PROBE_PORT = 1;
 
 /** The rules of published ports for one IP version. Methods reject with `unavailable`. */

@@ -17,7 +17,7 @@ export const FAILED_BACKEND_PENALTY_MS = 2_000;
  * about 10 KB.
  */
 export const MAX_RELAYS = 16_384;
-/** Maximum number of clients whose task a sticky port remembers. */
+/** Maximum number of client-to-task mappings stored for a port with session affinity. */
 export const MAX_STICKY_CLIENTS = 10_000;
 /** Listen backlog of each port. The kernel applies its own limit as well. */
 export const ACCEPT_BACKLOG = 4_096;
@@ -32,8 +32,8 @@ export const BYTE_COUNT_FLUSH_MS = 100;
  */
 export const CONNECTION_IDLE_MS = 200;
 /**
- * Wait times of the blocking query for routing changes. The shorter ones apply while the agent has
- * yet to report that tasks have drained or that ports are open.
+ * Wait times of the blocking query for routing changes. The agent uses the shorter times while
+ * tasks are draining or a port has failed to open, so that it can report progress promptly.
  */
 export const ROUTING_QUERY_WAIT_MS = 10_000;
 export const ROUTING_QUERY_DRAINING_WAIT_MS = 50;
@@ -46,8 +46,8 @@ export const ROUTING_QUERY_PORT_ERROR_WAIT_MS = 1_000;
 export const ROUTING_THROTTLE_FACTOR = 30;
 export const ROUTING_THROTTLE_MAX_MS = 100;
 /**
- * How long a starting agent waits for a server before it uses its saved routing table. The saved
- * ports may belong to other tasks by now.
+ * How long a starting agent waits for a server before it uses its saved routing table. The agent
+ * prefers to wait because the saved ports may have been reassigned to other tasks.
  */
 export const SAVED_TABLE_FALLBACK_MS = 2_000;
 /**

@@ -146,8 +146,8 @@ class TcpRelay implements Relay {
 }
 
 /**
- * Aborts a connection. A reset fails while a shutdown is pending, and Node.js then leaks the handle
- * and never exits, so such a socket is only closed.
+ * Aborts a connection with a TCP reset. A socket with a pending shutdown is closed without a reset,
+ * because the reset would fail and Node.js would leak the handle and never exit.
  */
 function resetSocket(socket: Socket): void {
   if (socket.writableEnded && !socket.writableFinished) socket.destroy();

@@ -66,7 +66,7 @@ export class PublishedPorts implements AsyncDisposable {
     );
   }
 
-  /** Whether the first attempt to open any port is still pending. */
+  /** Whether any port is still waiting for its first listen attempt to finish. */
   get opening(): boolean {
     return [...this.#open.values()].some(({ port, error }) => port === undefined && error === "");
   }
@@ -106,8 +106,8 @@ export class PublishedPorts implements AsyncDisposable {
   }
 
   /**
-   * Gives endpoints the ports that neither services nor the ingress use. Unlike the ports of
-   * services, these are not allocated, so several endpoints may request the same one.
+   * Assigns to endpoints the ports that no service or ingress listener uses. The cluster does not
+   * allocate endpoint ports, so several endpoints may request the same port.
    */
   #updateEndpoints(nodeId: string, reserved: readonly number[]): void {
     const taken = new Set(reserved.map((port) => `${port}/tcp`));
@@ -147,8 +147,8 @@ export class PublishedPorts implements AsyncDisposable {
 
   /**
    * Returns the routes that the kernel can forward. Ports that use the PROXY protocol are excluded,
-   * because the agent must send the header. So are the ports of endpoints and ports that listen on
-   * one address, which the rules cannot express.
+   * because the agent must send the header. Endpoint ports and ports bound to a single address are
+   * also excluded, because the iptables rules cannot express them.
    */
   kernelRoutes(only: "all" | "local"): readonly KernelRoute[] {
     const routes: KernelRoute[] = [];
@@ -173,8 +173,8 @@ export class PublishedPorts implements AsyncDisposable {
   }
 
   /**
-   * Records a service's ports and closes its previous ones, except those that another service has
-   * taken over.
+   * Records a service's current ports and closes the ports that it no longer publishes. A port
+   * stays open if another service has taken it over.
    */
   #publish(serviceId: string, keys: ReadonlySet<string>): void {
     for (const key of this.#keys.get(serviceId) ?? []) {

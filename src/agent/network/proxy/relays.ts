@@ -29,7 +29,7 @@ export class Relays {
     this.#tasks.delete(relay);
   }
 
-  /** Returns the tasks that no longer receive new connections but still have busy ones. */
+  /** Returns the tasks that no longer receive new connections but still have active connections. */
   busy(isRouted: (taskId: string) => boolean): readonly string[] {
     const busy: string[] = [];
     for (const [taskId, relays] of this.#byTask) {

@@ -61,7 +61,10 @@ export class RoutingTableStore {
     }
   }
 
-  /** Schedules a write of the snapshot. It happens after a few seconds or on `flush`. */
+  /**
+   * Schedules a write of the snapshot. The write runs after a few seconds, or earlier if `flush` is
+   * called.
+   */
   save(getSnapshot: () => RoutingSnapshot): void {
     const { clock, file } = this.#options;
     if (file === "") return;

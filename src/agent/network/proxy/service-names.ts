@@ -8,17 +8,17 @@ import { diffTasks } from "./task-changes.ts";
 const TASKS_PREFIX = "tasks.";
 
 /**
- * Resolves service names, task names and aliases for containers, returning addresses on the
- * networks that the client shares with the target. A service name resolves to its virtual IP, or to
- * all its tasks if it has none or this node cannot load-balance. Standalone containers resolve by
- * their own names.
+ * Resolves service names, task names and aliases for containers. Results contain only addresses on
+ * networks that the client shares with the target. A service name resolves to the service's virtual
+ * IP. If there is no virtual IP or this node cannot load-balance, the name resolves to all task
+ * addresses. Standalone containers resolve by their own names.
  */
 export class ServiceNames {
   readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
   readonly #services = new Map<string, TrafficService>();
   /**
-   * Maps each name to the IDs of the services that use it, with a reference count across the
-   * service and its tasks.
+   * Maps each DNS name to the IDs of the services that use it. Each ID has a count of how often the
+   * service and its tasks use the name.
    */
   readonly #byName = new Map<string, Map<string, number>>();
   /** Network IDs of each local container, keyed by each of its addresses. */
@@ -28,7 +28,10 @@ export class ServiceNames {
     string,
     readonly { readonly networkId: string; readonly address: string }[]
   > = new Map();
-  /** Network ID and address of each standalone container, including those without names yet. */
+  /**
+   * Network ID and address of each standalone container, including containers whose names have not
+   * been reported yet.
+   */
   #attachedAddresses: readonly (readonly [string, string])[] = [];
   /** One address with its prefix length per network, used to identify the subnet. */
   readonly #subnets = new Map<string, string>();
@@ -55,8 +58,8 @@ export class ServiceNames {
   }
 
   /**
-   * Sets this node's tasks, whether running or not. A container may resolve names before it is
-   * healthy.
+   * Sets this node's tasks. Tasks that are not running yet are included, because a container may
+   * make DNS queries before it is healthy.
    */
   set clients(tasks: readonly Pick<TrafficTask, "networks">[]) {
     this.#clients = new Map(
@@ -70,8 +73,8 @@ export class ServiceNames {
   }
 
   /**
-   * Sets the networks that local containers are attached to, including their standalone containers
-   * on all nodes.
+   * Sets the networks that local containers are attached to. Each network lists its standalone
+   * containers from all nodes.
    */
   set networks(networks: readonly Pick<NetworkRow, "id" | "containers">[]) {
     const attached = new Map<string, { readonly networkId: string; readonly address: string }[]>();

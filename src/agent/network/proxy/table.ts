@@ -15,7 +15,10 @@ export class RoutingTable {
   readonly names: ServiceNames;
   readonly endpointNames: EndpointNames;
   readonly #services = new Map<string, TrafficService>();
-  /** For each task that receives new connections, the number of entries that list it. */
+  /**
+   * Maps the ID of each task that receives new connections to the number of routing table entries
+   * that contain the task.
+   */
   readonly #tasks = new Map<string, number>();
 
   constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
@@ -105,7 +108,10 @@ function findMappedPort(
   )?.PublishedPort;
 }
 
-/** Returns the only port of a process task that started before its service published a port. */
+/**
+ * Returns the fallback port for a process task that started before its service published a port.
+ * Returns `undefined` unless the task has exactly one port for the protocol.
+ */
 function findDefaultPort(
   { ports }: TrafficTask,
   { Protocol = "tcp" }: PortConfig,

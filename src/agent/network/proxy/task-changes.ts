@@ -1,8 +1,8 @@
 import type { TrafficService, TrafficTask } from "../../../model/index.ts";
 
 /**
- * Returns the tasks to remove and then add to turn one version of a service into the next.
- * Unchanged tasks keep their identity and order, so changing one task in a thousand yields a single
+ * Compares two versions of a service, and returns the tasks that were removed and added. Unchanged
+ * tasks keep their object identity and order, so changing one task in a thousand yields a single
  * change.
  */
 export function diffTasks(

@@ -14,7 +14,10 @@ import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
 
 const PORTS_CHAIN = "KVORUM-TASK-PORTS";
 const SOURCES_CHAIN = "KVORUM-TASK-SOURCES";
-/** The mangle table sees a packet before the engine's NAT rules rewrite its destination. */
+/**
+ * Use the mangle table, because its rules run before Docker's NAT rules rewrite the packet's
+ * destination.
+ */
 const HOOK = {
   table: "mangle",
   chain: "PREROUTING",
@@ -36,8 +39,9 @@ type LocalTask = Pick<TaskRow, "ports"> & {
 };
 
 /**
- * Allows only cluster nodes to connect to the host ports that back published ports. Otherwise a
- * client could bypass the firewall rules for a published port, or forge a PROXY protocol header.
+ * Restricts the host ports of tasks behind published ports, so that only cluster nodes can connect
+ * to them. Otherwise a client could bypass the firewall rules for a published port, or forge a
+ * PROXY protocol header.
  */
 export class TaskPortGuard implements AsyncDisposable {
   readonly #options: TaskPortGuardOptions;

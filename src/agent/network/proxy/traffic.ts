@@ -93,7 +93,10 @@ export class TrafficRouter implements AsyncDisposable {
    * not used after that.
    */
   #hasUpdate = false;
-  /** Incremented by `forget`, after which only a complete table can be applied. */
+  /**
+   * Incremented whenever `forget` clears the routing state. After that, incremental updates are
+   * ignored until a complete table arrives.
+   */
   #generation = 0;
 
   constructor(options: TrafficRouterOptions) {
@@ -257,7 +260,8 @@ export class TrafficRouter implements AsyncDisposable {
     this.#table.apply(changes);
     this.#ingress.setConfig(changes);
     this.#ports.update(changes, nodeId, this.#ingress.ports);
-    // An endpoint's port that is still being opened may be one that the ingress now needs.
+    // Wait for pending listen attempts, because an endpoint may still be opening a port that the
+    // ingress now needs.
     const syncing = this.#ports
       .settled()
       .then(() => this.#ingress.sync((port) => this.#ports.isPublishedByService(port)));
@@ -308,7 +312,8 @@ export class TrafficRouter implements AsyncDisposable {
 
   async #updateKernelRoutes(): Promise<void> {
     if (this.#pathSelector === undefined) return;
-    // After a restart, a port that is still being opened would otherwise lose its rules briefly.
+    // Wait for pending listen attempts. Otherwise, after a restart, the iptables rules of a port
+    // that is not open yet would briefly be removed.
     await this.#ports.settled();
     await this.#pathSelector.update((only) => this.#ports.kernelRoutes(only));
   }

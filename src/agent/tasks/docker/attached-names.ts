@@ -37,8 +37,9 @@ export class ContainerNameReporter {
   /** Attachments that were already reported. */
   #reported: ReadonlySet<string> = new Set();
   /**
-   * Containers that joined a network since the last scan, possibly with their previous address. A
-   * starting container joins before it appears in listings.
+   * Containers that joined a network since the last scan. They are tracked separately, because a
+   * starting container joins its networks before it appears in container listings, and it may reuse
+   * its previous address.
    */
   #joined = new Set<string>();
   #changed = false;

@@ -53,7 +53,8 @@ export function parseContainerState(container: JsonObject): ContainerState {
       ports: parsePortBindings(getObjectField(network, "Ports")),
       address: addresses[0] ?? "",
       hasHealthCheck: health !== "none",
-      // The engine also sets the flag if the kernel killed only a child process.
+      // The engine also sets `OOMKilled` if the kernel killed only a child process, so check the
+      // exit code too.
       outOfMemory: state["OOMKilled"] === true && exitCode !== 0,
     },
   };
@@ -69,7 +70,10 @@ export function getSandboxId(container: JsonObject): string | undefined {
   )?.[1];
 }
 
-/** Reports whether a container is a sandbox of the pool. A task's own one has the task's labels. */
+/**
+ * Reports whether a container belongs to the sandbox pool. A sandbox created for a specific task
+ * has a task ID label and is not part of the pool.
+ */
 export function isSandbox(container: JsonObject): boolean {
   const labels = getObjectField(container, "Labels");
   return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);

@@ -61,8 +61,8 @@ export function buildContainerConfig(
 }
 
 /**
- * Builds the body of `POST /containers/create` for a task's own sandbox. `spec` is that of the main
- * container, or `undefined` if the sandbox only holds volumes.
+ * Builds the body of `POST /containers/create` for a task's dedicated sandbox. `spec` is the main
+ * container's spec, or `undefined` if the sandbox exists only to mount volumes.
  */
 export function buildTaskSandboxConfig(
   task: TaskRow,
@@ -107,7 +107,8 @@ function buildNamespaceConfig(
   spec: ContainerSpec,
   attachments: ContainerNetworkConfig,
 ): ConfigPart {
-  // Ingress ports get an ephemeral host port, through which agents forward traffic to the task.
+  // Bind each ingress port to an ephemeral host port. Agents forward traffic to the task through
+  // that host port.
   const ports = task.ports.map((port) =>
     port.PublishMode === "host" ? port : { ...port, PublishedPort: 0, HostIp: "" },
   );

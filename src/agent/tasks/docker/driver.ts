@@ -117,8 +117,8 @@ export class EngineDriver implements TaskDriver {
     const { task } = work;
     const { spec } = expandTaskSpec(work, await this.#options.node());
     await this.validate(task);
-    // Containers from this agent's previous node ID may still hold this task's ports, addresses and
-    // volumes.
+    // Containers that this agent created under a previous node ID may still hold this task's ports,
+    // addresses and volumes.
     await unlessAborted(this.#options.formerNodes.removeContainers(), signal);
     const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
@@ -162,7 +162,8 @@ export class EngineDriver implements TaskDriver {
     let error = "";
     for (;;) {
       const state = await this.#inspect(work, signal).catch((error: unknown) =>
-        // The events of a supervised task do not tell its containers apart.
+        // Ignore the event's exit code for a supervised task, because the event may belong to any
+        // of the task's containers.
         inspectRemoved(error, work.task, work.run === undefined ? changes.exitCode : undefined),
       );
       if (!state.running) {
@@ -299,7 +300,11 @@ export class EngineDriver implements TaskDriver {
     if (isNew) this.#fresh.add(name);
   }
 
-  /** Returns the network of a task that is a single container: a spare sandbox, or its own. */
+  /**
+   * Returns the network configuration for a single-container task. The container joins a
+   * pre-created sandbox if one is available and suitable, and otherwise gets its own network
+   * namespace.
+   */
   async #attach(work: TaskAssignment, spec: ContainerSpec): Promise<ContainerNetworkConfig> {
     const { task } = work;
     const sandbox = canUseSandbox(task, spec) ? await this.#pool.take(task.id) : undefined;
@@ -309,7 +314,10 @@ export class EngineDriver implements TaskDriver {
     };
   }
 
-  /** Completes the user from the image where necessary, and enforces `RunAsNonRoot`. */
+  /**
+   * Returns the spec with its user resolved, reading the image's default user if necessary. Also
+   * enforces `RunAsNonRoot`.
+   */
   async #withUser(spec: ContainerSpec): Promise<ContainerSpec> {
     const path = `/images/${encodeURIComponent(spec.Image ?? "")}/json`;
     const image = needsImageUser(spec)
@@ -319,7 +327,10 @@ export class EngineDriver implements TaskDriver {
     return user === "" ? spec : { ...spec, User: user };
   }
 
-  /** Releases what an exited container held. A supervised task's sandbox holds the rest. */
+  /**
+   * Releases the resources of an exited container. For a supervised task, only exec state is
+   * released here, because the other resources belong to the sandbox.
+   */
   async #release(work: TaskAssignment): Promise<void> {
     if (work.run !== undefined) return this.#commands.forget(getDockerName(work));
     this.#pool.release(work.task.id);

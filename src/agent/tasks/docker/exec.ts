@@ -10,7 +10,7 @@ export class ContainerCommands {
   readonly #engine: Engine;
   /**
    * Execs that timed out, by container and command. The engine cannot kill an exec, so a command is
-   * not started again while it still runs.
+   * not started again until its previous exec has finished.
    */
   readonly #timedOut = new Map<string, string>();
 

@@ -22,9 +22,10 @@ export interface FormerNodeCleanerOptions {
  * Removes the containers that this agent ran under an earlier node ID, for example before its data
  * directory was emptied.
  *
- * Other agents may share the engine, and container labels must match Swarm's. Each node therefore
- * records its owner next to its secrets, in a tmpfs outside the data directory. The record lasts
- * until a reboot, which also stops the containers.
+ * Several agents may share one engine, and containers cannot carry an owner label because their
+ * labels must match Swarm's. Each agent therefore records its node IDs in the tmpfs that holds task
+ * secrets, outside the data directory. A reboot erases these records, but also stops the
+ * containers.
  */
 export class FormerNodeCleaner {
   readonly #options: FormerNodeCleanerOptions;

@@ -49,10 +49,10 @@ export class ImagePuller {
   }
 
   /**
-   * Pulls an image according to its policy. Without one, pulls it unless the engine has its
-   * digest, and falls back to the local image if the pull fails or the registry does not respond.
-   * Returns the pull's error if there is no local image either. Rejects with `TaskError` if the
-   * policy cannot be met, and also on transient errors and when the signal is aborted.
+   * Pulls an image according to its pull policy. If no policy is set, pulls the image unless the
+   * engine already has its digest, and uses the local image if the pull fails or the registry does
+   * not respond. Returns the pull error if there is no local image. Rejects with `TaskError` if the
+   * policy cannot be met. Also rejects on transient errors and when the signal is aborted.
    */
   async pullFor(
     task: TaskRow,
@@ -80,7 +80,8 @@ export class ImagePuller {
       signal,
     );
     if (error === undefined) return undefined;
-    // A status code comes from the registry; any other transient error comes from the engine.
+    // A transient error with an HTTP status code is a registry failure, so the local image can be
+    // used. Any other transient error is an engine failure.
     if (isTransient(error) && !(isLocal && error instanceof DockerApiError)) throw error;
     if (inspected.status === 200 && !canFallBack)
       throw new TaskError(`cannot pull image ${image}: ${error.message}`, {
@@ -113,7 +114,8 @@ export class ImagePuller {
 
   #startPull({ serviceId, specIndex }: TaskRow, request: PullRequest): Pull {
     const { image, Platform = "" } = request;
-    // A newer version of the service must not share a pull that began before its image was pushed.
+    // A newer service version must not reuse a pull that is in progress, because its image may have
+    // been pushed after that pull began.
     const key = `${serviceId} ${specIndex} ${image} ${Platform}`;
     const shared = this.#pulls.get(key);
     if (shared !== undefined) return shared;

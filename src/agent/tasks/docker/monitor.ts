@@ -33,8 +33,8 @@ export interface EngineInfo {
 export interface EngineOutage {
   readonly reason: string;
   /**
-   * Whether the outage has lasted longer than a normal engine restart, so that the containers'
-   * state is unknown.
+   * Whether the outage has lasted longer than a normal engine restart. If so, the state of the
+   * containers is considered unknown.
    */
   readonly isLost: boolean;
 }

@@ -63,7 +63,10 @@ export class ContainerMounts {
     return { Mounts: all.map(toJson), ...(binds.length > 0 && { Binds: binds }) };
   }
 
-  /** Starts a container, after checking the subpaths that the engine cannot check itself. */
+  /**
+   * Starts a container. If the engine does not support volume subpaths, the agent validates the
+   * subpaths first.
+   */
   async start(
     work: TaskAssignment,
     spec: ContainerSpec,
@@ -96,7 +99,8 @@ export class ContainerMounts {
     }
     if (isNative) return volumeMount;
     const { hostPath, isAlwaysMounted } = await this.#locate(volumeMount);
-    // Only a running sandbox keeps other volumes mounted on the host.
+    // A volume with a driver or options is mounted on the host only while a container uses it, so
+    // its subpaths require a running sandbox.
     if (!isAlwaysMounted && work.run === undefined)
       throw new TaskError(
         `a subpath of volume ${mount.Source} needs Engine API ${SINCE.subpath} or later, because the volume has a driver or options`,
@@ -130,7 +134,10 @@ export class ContainerMounts {
     return { Type: "tmpfs", Target: mount.Target ?? "", ReadOnly: true };
   }
 
-  /** Creates empty sources for the bind mounts. Their content is written at the start. */
+  /**
+   * Creates empty host files for the bind mounts of secrets and configs. Their contents are written
+   * when the container starts.
+   */
   async #preparePayloads({ task }: TaskAssignment, spec: ContainerSpec): Promise<readonly Mount[]> {
     const { files } = this.#options;
     const payloads = listPayloads(spec);
@@ -176,7 +183,10 @@ function bind(Source: string, Target: string | undefined, ReadOnly: boolean): Mo
   return { Type: "bind", Source, Target: Target ?? "", ReadOnly };
 }
 
-/** Formats an entry of `HostConfig.Binds`, whose source the engine creates if it is missing. */
+/**
+ * Formats an entry of `HostConfig.Binds`. For such entries, the engine creates the source directory
+ * if it is missing.
+ */
 function formatBind({ Source = "", Target = "", ReadOnly, BindOptions }: Mount): string {
   if (!Source.startsWith("/") || `${Source}${Target}`.includes(":") || BindOptions?.NonRecursive)
     throw new TaskError(`creating ${Source} needs Engine API ${SINCE.createMountpoint} or later`);

@@ -50,8 +50,8 @@ async function localDriverSettings({ spec }: NetworkRow, engine: Engine): Promis
   const own = { Driver: spec.Driver || "bridge", Options: spec.Options };
   const { ConfigFrom = "" } = spec;
   if (ConfigFrom === "") return own;
-  // Copy the config network's settings instead of passing `ConfigFrom`, because Docker then forbids
-  // the labels that identify the agent's networks.
+  // Copy the settings of the config-only network instead of passing `ConfigFrom`. With
+  // `ConfigFrom`, Docker rejects the labels that identify the agent's networks.
   try {
     const {
       Options,

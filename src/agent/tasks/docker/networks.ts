@@ -16,8 +16,8 @@ import {
 import { buildNetworkDriverSettings } from "./network-settings.ts";
 
 /**
- * Label on the engine's copy of a cluster network: its space-separated DNS servers, which are
- * applied to standalone containers at creation.
+ * Network label that lists DNS servers, separated by spaces. Standalone containers created on the
+ * labeled Docker network use these servers.
  */
 const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 const PREDEFINED = "com.docker.swarm.predefined";
@@ -42,7 +42,10 @@ export interface ContainerNetworkConfig {
 /** The engine's local copy of a cluster network. */
 interface LocalNetwork {
   readonly name: string;
-  /** Whether it uses the overlay driver, so that the agent resolves names at its gateway. */
+  /**
+   * Whether the network uses the overlay driver. If so, the agent serves DNS on the network's
+   * gateway address.
+   */
   readonly isShared: boolean;
 }
 
@@ -92,7 +95,10 @@ export class EngineNetworks {
     return this.#engine.isPodman ? undefined : this.#sharedNetworks;
   }
 
-  /** Returns the network namespace from which a task's address is reachable, if not the agent's. */
+  /**
+   * Returns the network namespace from which a task's address is reachable, or `undefined` for the
+   * agent's own namespace.
+   */
   getNamespace({ task, assigned }: TaskAssignment, address: string): string | undefined {
     const { networkId } =
       task.networks.find(({ addresses }) =>
@@ -167,8 +173,8 @@ export class EngineNetworks {
   }
 
   /**
-   * Removes networks that no local task uses, including those from a previous run. A network that a
-   * container still uses is retried on the next call.
+   * Removes networks that no local task uses, including those from a previous run. If a container
+   * still uses a network, the next call retries the removal.
    */
   async keepOnly(ids: ReadonlySet<string>): Promise<void> {
     this.#used = ids;
@@ -208,7 +214,8 @@ export class EngineNetworks {
     for (let done: readonly NetworkRow[] | undefined; !signal.aborted; ) {
       const networks = this.#attachableRows;
       if (networks === undefined || networks === done) {
-        // Check again periodically, because `docker network prune` on the engine removes them.
+        // Check again periodically, because `docker network prune` removes unused attachable
+        // networks.
         let isDue = false;
         using _timer = clock.after(ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, () => {
           isDue = true;
@@ -278,8 +285,8 @@ export class EngineNetworks {
   }
 
   /**
-   * Finds the network in Docker Engine. A fallback bridge that should use another driver is removed
-   * if no container uses it.
+   * Finds the network in Docker Engine. If it was created as a fallback bridge but should now use
+   * another driver, removes it, unless a container is using it.
    */
   async #find({ id, spec }: NetworkRow): Promise<LocalNetwork | undefined> {
     const [found] = await this.#list(`${LABEL_NETWORK}=${id}`);

@@ -12,8 +12,8 @@ export interface ContainerCreation {
 }
 
 /**
- * Creates a container and connects it to its further networks. Returns false if an earlier attempt
- * already created it.
+ * Creates a container and connects it to its additional networks. Returns false if an earlier
+ * attempt already created the container.
  */
 export async function createContainer(
   engine: Engine,

@@ -4,8 +4,9 @@ import { LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
 
 /**
- * Returns the task that a listed container was created for, even if it was renamed. Returns
- * `undefined` for a user's container that inherits the label from a `docker commit` of a task.
+ * Returns the ID of the task that a listed container was created for, even if the container was
+ * renamed. Returns `undefined` if the container only inherited the task label from an image that
+ * was made with `docker commit`.
  */
 export async function findTaskId(
   engine: Engine,

@@ -16,9 +16,9 @@ export function getRegistryHost(image: string): string {
 }
 
 /**
- * Returns the value of `X-Registry-Auth` for a container's image, or an empty string. The most
- * specific entry of its pull secrets applies. A missing secret is skipped, since the image may be
- * public.
+ * Returns the value of `X-Registry-Auth` for a container's image, or an empty string. Uses the pull
+ * secret entry that matches the image most specifically. A missing secret is skipped, since the
+ * image may be public.
  */
 export function findRegistryAuth(work: TaskAssignment, spec: ContainerSpec): string {
   const { Image: image = "", PullSecrets = [] } = spec;
@@ -48,7 +48,7 @@ function parseAuths(base64: string, name: string): readonly (readonly [string, J
       isJsonObject(entry) ? [[normalizeLocation(location), entry] as const] : [],
     );
   } catch {
-    // The parser's message may quote the secret.
+    // Discard the parser's error message, because it may contain part of the secret.
     throw new TaskError(`the pull secret ${JSON.stringify(name)} is not valid JSON`);
   }
 }

@@ -66,7 +66,7 @@ export function resolveUser({ User = "", RunAsNonRoot }: ContainerSpec, imageUse
     : User || imageUser;
   const [uid = ""] = user.split(":");
   if (RunAsNonRoot !== true || /^0*[1-9]\d*$/.test(uid)) return user;
-  // The image's passwd file could map any name to 0.
+  // Require a numeric UID, because the image's passwd file could map any user name to root.
   const problem = /^(0*|root)$/.test(uid) ? "it would" : `its user ${uid} is not numeric`;
   throw new TaskError(`the container must not run as root, but ${problem}; set a numeric user`);
 }

@@ -172,8 +172,8 @@ export class SandboxPool {
   async #step(signal: AbortSignal): Promise<boolean> {
     const { watch, spareSandboxes } = this.#options;
     const containers = await watch.all(signal);
-    // A task container may share the network namespace of any container, so remove only actual
-    // sandboxes.
+    // A task container can join the network namespace of a container that is not a sandbox. Check
+    // the labels, so that only sandboxes are removed.
     const own = new Set(containers.filter(isSandbox).map(getContainerId));
     for (const id of this.#used) if (!own.has(id)) this.#used.delete(id);
     const joined = new Set(containers.map(getSandboxId));

@@ -18,9 +18,9 @@ export interface PausedList {
 }
 
 /**
- * Keeps subpaths from changing between their check and the start of the container, on engines that
- * cannot mount subpaths themselves. Another container could otherwise replace a directory with a
- * symbolic link, which the engine would follow on the host.
+ * Prevents volume subpaths from changing between their validation and the container's start. This
+ * is needed on engines that cannot mount subpaths themselves. Another container could otherwise
+ * replace a directory with a symbolic link, which the engine would follow on the host.
  */
 export class SubpathGuard {
   readonly #engine: Engine;
@@ -102,7 +102,8 @@ function canModify(container: JsonObject, subpaths: readonly BoundSubpath[]): bo
   if (!isJsonArray(Mounts) || LABEL_SANDBOX in getObjectField(container, "Labels")) return false;
   return Mounts.filter(isJsonObject).some(({ RW, Name, Source }) =>
     subpaths.some(({ volume, hostPath }) => {
-      // A container that mounts a parent of the volume already has access to the host.
+      // Ignore containers that mount a parent directory of the volume, because they already have
+      // access to the host.
       const isInside = typeof Source === "string" && Source.includes(`/${volume}/`);
       return RW === true && (Name === volume || (isInside && hostPath.startsWith(`${Source}/`)));
     }),

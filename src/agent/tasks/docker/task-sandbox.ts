@@ -34,8 +34,8 @@ export interface TaskSandboxOptions {
 const NO_NETWORK: ContainerNetworkConfig = { mode: "none", endpoints: [], nameServers: undefined };
 
 /**
- * Gives a task a sandbox of its own. It is the same idle container as a spare sandbox, but has the
- * task's labels, networks, ports and volumes.
+ * Creates dedicated sandboxes for tasks. A dedicated sandbox runs the same idle process as a pooled
+ * sandbox, but has the task's labels, networks, ports and volumes.
  */
 export class TaskSandboxes implements SandboxDriver {
   readonly #options: TaskSandboxOptions;
@@ -79,8 +79,9 @@ export class TaskSandboxes implements SandboxDriver {
   }
 
   /**
-   * Creates a sandbox that is never started, for a single container whose subpaths the engine
-   * cannot mount. It gives access to their volumes, and keeps the engine from pruning them.
+   * Creates a stopped sandbox for a single-container task if the engine cannot mount the task's
+   * volume subpaths. The sandbox lets the agent access the volumes, and prevents the engine from
+   * pruning them.
    */
   async holdVolumes(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
     if (work.run === undefined && (await this.#options.mounts.listEmulated(spec)).length > 0)

@@ -12,7 +12,10 @@ export const VOLUMES_DIRECTORY = "/volumes";
 const SYMLINK_MODE = 2 ** 27;
 const NEW_VOLUME_MODE = 0o755;
 const WORLD_WRITABLE = 0o777;
-/** Read and write access for the group, which new files inherit. */
+/**
+ * Mode bits that give the group full access to a directory. The setgid bit makes new files inherit
+ * the group.
+ */
 const GROUP_SHARED = 0o2070;
 
 interface Attributes {
@@ -34,7 +37,7 @@ export class VolumeAccess {
     this.#sandbox = sandbox;
   }
 
-  /** Makes a new volume writable for all users, and gives its root directory to the group. */
+  /** Makes a new volume writable for all users, and sets the group that owns its root directory. */
   async setPermissions(volume: string, group: number | undefined): Promise<void> {
     const current = await this.#readAttributes(volume);
     const isNew = current.uid === 0 && current.gid === 0 && current.mode === NEW_VOLUME_MODE;
@@ -45,8 +48,9 @@ export class VolumeAccess {
   }
 
   /**
-   * Checks that a subpath has no symbolic link in it. With `create`, missing directories are
-   * created like the volume's root; otherwise they are an error. Rejects with `TaskError`.
+   * Checks that a subpath contains no symbolic link. If `create` is set, creates missing
+   * directories with the owner and mode of the volume's root. Otherwise a missing directory is an
+   * error. Rejects with `TaskError`.
    */
   async checkSubpath(volume: string, subpath: string, create: boolean): Promise<void> {
     let path = volume;

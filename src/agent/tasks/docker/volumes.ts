@@ -82,8 +82,8 @@ export class EngineVolumes {
   }
 
   /**
-   * Removes a persistent volume, and first the exited task containers that refer to it. Rejects if
-   * any other container uses it.
+   * Removes the exited task containers that refer to a persistent volume, then removes the volume.
+   * Rejects if any other container uses the volume.
    */
   async removePersistent(volume: VolumeRow): Promise<void> {
     const name = getPersistentVolumeName(volume);

@@ -99,7 +99,8 @@ export class ProcessDriver implements TaskDriver {
     if (stopSignal && !this.#options.detached.isSignal(stopSignal))
       throw new TaskError(`Invalid signal: ${stopSignal}`);
     if (work.run === undefined) await this.validate(work.task);
-    // A supervised process waits here for missing data, instead of failing to start.
+    // Build the context now, so that a missing secret or config makes a supervised process wait
+    // instead of failing at start.
     else await buildExecContext(work, [], this.#options);
     await this.#taskDirectory(getProcessId(work)).create();
   }

@@ -70,7 +70,10 @@ export async function buildExecContext(
   return { context, expansion };
 }
 
-/** Makes all data optional, so that probes keep working after a secret or config is deleted. */
+/**
+ * Marks all secret and config references in the environment as optional, so that probes keep
+ * working after a secret or config is deleted.
+ */
 export function withOptionalData(work: TaskAssignment): TaskAssignment {
   if (work.run === undefined) return work;
   const EnvSources = (work.run.spec.EnvSources ?? []).map((source) =>

@@ -21,8 +21,9 @@ export interface OutputOptions {
 }
 
 /**
- * The logs of a process. It writes directly to files, so logging does not depend on the agent. All
- * readers and the rotation loop must share one instance.
+ * Reads and rotates the log files of a process. The process writes directly to these files, so
+ * logging does not depend on the agent. All readers and the rotation loop must share one instance
+ * of this class.
  */
 export class ProcessOutput {
   readonly #options: OutputOptions;

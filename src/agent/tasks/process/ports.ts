@@ -16,9 +16,9 @@ export class ProcessPorts {
   }
 
   /**
-   * Allocates one port for each published port of a task, or a single port if it has none. The
-   * first becomes its `PORT`. Ingress ports are forwarded to a port chosen here, the same for TCP
-   * and UDP.
+   * Allocates one host port for each published port of a task, or a single port if the task
+   * publishes none. The first port is passed to the process as `PORT`. An ingress port uses the
+   * same host port for TCP and UDP.
    */
   async take(ports: readonly PortConfig[], spec: ContainerSpec): Promise<readonly PortConfig[]> {
     if (ports.some(({ PublishMode, HostIp }) => PublishMode === "host" && HostIp))
@@ -52,7 +52,7 @@ export class ProcessPorts {
     return taken;
   }
 
-  /** Marks ports as allocated that an earlier run of the agent has chosen. */
+  /** Marks the ports that an earlier run of the agent chose as allocated. */
   reserve(ports: readonly PortConfig[]): void {
     for (const { PublishedPort } of ports) this.#allocated.add(PublishedPort ?? 0);
   }

@@ -12,8 +12,8 @@ import type { ProcessPorts } from "./ports.ts";
 import { TaskDirectory } from "./record.ts";
 
 /**
- * Processes share the node's network, so their sandbox is only a set of host ports, which stay the
- * same across restarts in place.
+ * Manages sandboxes for process tasks. Processes share the node's network, so a sandbox is only a
+ * set of host ports. The ports stay the same when a process restarts in place.
  */
 export class ProcessSandboxes implements SandboxDriver {
   readonly #files: Files;

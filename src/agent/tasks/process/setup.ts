@@ -55,7 +55,7 @@ export async function applyLimits(
       });
     warn("Running a task in the agent's cgroup", error);
   }
-  // A weight is not a limit, so the process also runs without it.
+  // The CPU weight is not a resource limit, so a failure to apply it is only logged.
   if (CpuShares)
     await limitedGroups
       .put(id, pid, { ...limits, cpuShares: CpuShares })

@@ -17,9 +17,8 @@ export interface StreamContent {
 
 /**
  * The log of one output stream: the current file, one rotated file, and a timestamp index for each.
- *
- * Offsets are relative to the start of the current file at the time this object was created, so
- * they stay valid across rotations.
+ * Offset 0 is the start of the file that was current when this object was created, so offsets stay
+ * valid across rotations.
  */
 export class StreamFile {
   readonly #clock: Clock;

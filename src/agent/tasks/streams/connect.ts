@@ -28,7 +28,7 @@ export async function connectToPort(
           signal,
         );
   socket.allowHalfOpen = true;
-  // Reading reports errors.
+  // Ignore the error event, because errors are reported when the socket is read.
   addAbortSignal(signal, socket).on("error", () => undefined);
   return {
     input: socket,

@@ -81,7 +81,7 @@ async function hijack(
 ): Promise<Duplex> {
   const { connection, first } = await engine.hijack({ ...request, method: "POST", signal });
   if (first.length > 0) connection.unshift(first);
-  // Reading reports errors.
+  // Ignore the error event, because errors are reported when the stream is read.
   return addAbortSignal(signal, connection).on("error", () => undefined);
 }
 

@@ -23,8 +23,8 @@ export interface ActionDependencies {
 }
 
 /**
- * Performs the action of a probe or hook. Returns why it failed, or `undefined` on success. Rejects
- * if the engine is unavailable, which says nothing about the container.
+ * Performs the action of a probe or hook. Returns the failure reason, or `undefined` on success.
+ * Rejects if the engine is unavailable, because an engine outage is not a failure of the container.
  */
 export async function performAction(
   action: ContainerAction,
@@ -66,7 +66,8 @@ async function performNetworkAction(
       url: `${Http.Tls === true ? "https" : "http"}://${address}${path}`,
       headers: buildHeaders(Http.Headers ?? []),
       direct: { namespace },
-      // A redirect would let a task make the agent send requests to any address.
+      // Do not follow redirects, because a task could use them to make the agent send requests to
+      // any address.
       followRedirects: false,
       keepBytes: HEALTH_OUTPUT_BYTES,
     });

@@ -23,7 +23,10 @@ import { linkAbort } from "./link-abort.ts";
 import { monitorContainer, runHooks } from "./probes.ts";
 import type { ContainerRecord } from "./record.ts";
 
-/** `init` runs to completion first, `background` starts first and stops last. */
+/**
+ * An `init` container runs to completion before the regular containers start. A `background`
+ * container starts before the regular containers and stops after them.
+ */
 export type ContainerRole = "init" | "background" | "regular";
 
 /** What a container needs from its task. */
@@ -261,7 +264,10 @@ interface RunExit {
 
 const NEVER_ABORTED = new AbortController().signal;
 
-/** A container that Kvorum had to stop has failed, whatever its exit code. */
+/**
+ * Reports whether a container's exit is a failure. If Kvorum had to stop the container, the exit is
+ * a failure regardless of the exit code.
+ */
 export function isFailure({ code, message }: ContainerExit): boolean {
   return code !== 0 || message !== undefined;
 }

@@ -49,7 +49,10 @@ export async function monitorContainer(
   return undefined;
 }
 
-/** Runs hooks in order within one timeout. Returns why the first failing one failed. */
+/**
+ * Runs hooks in order, with one timeout for all of them. Returns the failure reason of the first
+ * hook that fails.
+ */
 export async function runHooks(
   hooks: readonly ContainerAction[] | undefined,
   work: RunAssignment,

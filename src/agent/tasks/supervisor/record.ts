@@ -17,7 +17,10 @@ export interface TaskOutcome {
 
 /** The progress of a supervised task, which must survive a restart of the agent or the node. */
 export interface TaskRecord {
-  /** The sandbox that the containers were started in, or empty before the first one. */
+  /**
+   * ID of the sandbox in which the containers were started, or empty if no sandbox has been created
+   * yet.
+   */
   readonly sandboxId: string;
   /** Whether the init containers have finished in that sandbox. */
   readonly isInitialized: boolean;

@@ -169,7 +169,10 @@ export class TaskSupervisor implements TaskLifecycle {
     }
   }
 
-  /** Adopts or starts the sandbox. Returns false if the task cannot continue in a new one. */
+  /**
+   * Adopts the existing sandbox or starts a new sandbox. Returns false if the old sandbox is gone
+   * and the task cannot be restarted.
+   */
   async #ensureSandbox(signal: AbortSignal): Promise<boolean> {
     const { sandboxes } = this.#options.driver;
     const found = await sandboxes.find(this.#work);
@@ -216,7 +219,7 @@ export class TaskSupervisor implements TaskLifecycle {
       const run = container.run(group.signal);
       runs.push(run);
       if (container.role === "background") background.push(run);
-      run.catch(crashOnBug); // Other errors surface in the races below.
+      run.catch(crashOnBug); // Operational errors are handled by the `Promise.race` calls below.
       return run;
     };
     try {
@@ -252,7 +255,8 @@ export class TaskSupervisor implements TaskLifecycle {
       try {
  await driver.prepare(container.work, signal);
  } finally {
-      // Check last, since a pull can take long enough for the engine to restart.
+      // Check the sandbox after the image pull, because the engine may have restarted during a long
+      // pull.
  await checkSandbox();
 }
     });
@@ -294,7 +298,10 @@ export class TaskSupervisor implements TaskLifecycle {
     }
   }
 
-  /** Stops the containers, those in the background last and in reverse order, then the sandbox. */
+  /**
+   * Stops the foreground containers, then the background containers in reverse order, and finally
+   * the sandbox.
+   */
   async #shutDown(): Promise<void> {
     const { clock, driver, fileVolumes } = this.#options;
     const since = clock.now();
@@ -342,7 +349,10 @@ export class TaskSupervisor implements TaskLifecycle {
     return getTaskFields(this.#work.task, this.#sandbox, this.#options.node);
   }
 
-  /** Updates the files of running containers. They keep the old ones if a source has gone. */
+  /**
+   * Updates the file volumes of running containers. If a secret or config has been deleted, its old
+   * files stay in place.
+   */
   #refreshFiles(): void {
     this.#options.fileVolumes
       .write(this.#work, this.#getFields())

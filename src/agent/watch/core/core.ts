@@ -102,7 +102,8 @@ export class WatchCore {
   }
 
   /**
-   * Returns the events after the last one handled, or all of them if that one is no longer listed.
+   * Returns the events after the last handled event. If that event is no longer in the list,
+   * returns all events.
    */
   #getNewEvents(value: JsonValue): readonly JsonValue[] {
     const events = isJsonArray(value) ? value : [];

@@ -36,7 +36,7 @@ export class RenewingSession implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     await this.#renewing;
-    // If the agent is unreachable, the TTL expires the session.
+    // Ignore failures. If the agent is unreachable, the session expires when its TTL elapses.
     await destroySession(this.#client, this.id).catch(getErrorMessage);
   }
 
@@ -52,7 +52,8 @@ export class RenewingSession implements AsyncDisposable {
         }
         waitMs = RENEW_EVERY_MS;
       } catch {
-        waitMs = RETRY_EVERY_MS; // The watch on the lock detects whether the session was lost.
+        // Ignore failures. If the session was lost, the watch on the lock key detects the loss.
+        waitMs = RETRY_EVERY_MS;
       }
     }
   }

@@ -41,8 +41,8 @@ export function listDependencies(service: ComposeService, dialect: Dialect): Dep
 }
 
 /**
- * Returns the specified services and, transitively, their dependencies. Each comes after the
- * services that it depends on. Reports cycles.
+ * Returns the specified services and their transitive dependencies, ordered so that each service
+ * comes after its dependencies. Reports dependency cycles as errors.
  */
 export function sortByDependencies(
   services: Services,
@@ -51,7 +51,8 @@ export function sortByDependencies(
   diagnostics: Diagnostics,
 ): string[] {
   const sorted = new Set<string>();
-  // An explicit stack, because a chain can be as long as the file.
+  // Use an explicit stack instead of recursion, because a long dependency chain could overflow the
+  // call stack.
   const path: { readonly key: string; readonly pending: Dependency[] }[] = [];
   const visiting = new Set<string>();
   const enter = (key: string): void => {

@@ -59,7 +59,7 @@ export async function discoverProject(
   let variables: Variables = { ...fromFiles, ...env };
   let names = options.files ?? [];
   if (names.length === 0) {
-    // The .env of the current directory can name the files.
+    // The `.env` file in the current directory can specify which Compose files to load.
     variables = await addDotEnv(variables, explicit ?? workingDirectory);
     names = splitList(variables["COMPOSE_FILE"], variables["COMPOSE_PATH_SEPARATOR"] || ":");
   }
@@ -121,13 +121,16 @@ async function findDefaultFiles(
   }
 }
 
-/** Returns the last top-level `name`. It is read first because values can refer to it. */
+/**
+ * Returns the last top-level `name` in the Compose files. The name is read before the files are
+ * loaded, because other values can refer to it.
+ */
 async function readDeclaredName(
   files: ProjectFiles,
   paths: readonly string[],
   variables: Variables,
 ): Promise<string> {
-  // Loading reports the same problems again.
+  // Discard the diagnostics, because the same problems are reported when the project is loaded.
   const scope = createScope(variables, new Diagnostics());
   let name = "";
   for (const path of paths) {

@@ -28,7 +28,10 @@ interface Unit {
 
 /** Reads Compose files, resolves their `include` and `extends`, and merges them. */
 export class DocumentLoader {
-  /** The scopes of included services and secrets, by `SECTION.KEY`. They have their own `.env`. */
+  /**
+   * Variable scopes of included services and secrets, keyed by `SECTION.KEY`. Each included project
+   * has its own `.env` file.
+   */
   readonly includedScopes = new Map<string, VariableScope>();
   readonly #files: ProjectFiles;
   readonly #dialect: Dialect;
@@ -67,7 +70,9 @@ export class DocumentLoader {
     return mergeMappings(base, override, this.#dialect);
   }
 
-  /** Returns the documents of a file, of which there are several if `---` separates them. */
+  /**
+   * Returns the YAML documents in a file. A file can contain several documents, separated by `---`.
+   */
   async #readFile(path: string, at: Location, unit: Unit): Promise<ComposeDocument[]> {
     if (++this.#fileCount > MAX_COMPOSE_FILES)
       throw createComposeError(at, `a project can have at most ${MAX_COMPOSE_FILES} files`);

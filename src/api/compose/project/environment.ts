@@ -41,7 +41,7 @@ export async function readDotEnv(
 
 /**
  * Replaces a service's `env_file` and `label_file` with their contents, because the nodes cannot
- * read the client's files. A variable without a value takes it from the scope.
+ * read the client's files. A variable that is listed without a value is looked up in `scope`.
  */
 export async function inlineServiceFiles(
   service: ComposeService,
@@ -88,7 +88,7 @@ export async function inlineServiceFiles(
   };
 }
 
-/** Adds entries to a decoded mapping, unless it already has a value for them. */
+/** Adds entries to a decoded mapping, skipping keys that already have a value. */
 function addEntries<T extends string | null>(
   mapping: Readonly<Record<string, T>>,
   entries: EnvEntries,
@@ -103,8 +103,8 @@ function addEntries<T extends string | null>(
 }
 
 /**
- * Parses an env file as docker stack does, and warns about each line that docker compose would read
- * differently. A file that only docker compose accepts is read in its way.
+ * Parses an env file as docker stack does, and warns about each line that docker compose would
+ * parse differently. If docker stack would reject the file, falls back to the docker compose rules.
  */
 function parseStackEnvFile(file: string, text: string, scope: VariableScope): EnvEntries {
   let entries: EnvEntries;

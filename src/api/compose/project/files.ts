@@ -8,10 +8,10 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** The path that stands for standard input. */
 export const STDIN_PATH = "-";
-/** The location of a problem that no file caused, such as an invalid flag. */
+/** Placeholder location for errors that do not come from a file, such as an invalid flag. */
 export const NO_LOCATION: Location = { file: "", line: 0, path: "" };
 
-/** The loader's only access to its surroundings. */
+/** The interface through which the loader accesses the file system and the environment. */
 export interface ComposeHost {
   /** The absolute directory against which relative file names are resolved. */
   readonly workingDirectory: string;
@@ -23,7 +23,10 @@ export interface ComposeHost {
   readFile(path: string): Promise<Uint8Array | undefined>;
 }
 
-/** Returns a host whose files are the specified texts, such as a file that a user has pasted. */
+/**
+ * Returns a `ComposeHost` that reads files from memory, for example a Compose file that a user has
+ * pasted.
+ */
 export function createMemoryHost(
   workingDirectory: string,
   files: Readonly<Record<string, string>>,
@@ -58,7 +61,7 @@ export class ProjectFiles {
     return posix.resolve(directory, expanded);
   }
 
-  /** Returns the name of a file in messages. */
+  /** Returns the file name to display in messages. */
   getDisplayName(path: string): string {
     if (path === STDIN_PATH) return "standard input";
     const relative = posix.relative(this.host.workingDirectory, path);

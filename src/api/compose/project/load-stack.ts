@@ -8,12 +8,16 @@ import { createScope, readDotEnv } from "./environment.ts";
 import { type ComposeHost, NO_LOCATION, ProjectFiles, type Variables } from "./files.ts";
 import { loadProject, type Project } from "./load.ts";
 
-/** Keys whose values depend on the dialect even if no variable or env file is involved. */
+/**
+ * Keys that docker compose and docker stack can interpret differently, even without variables or
+ * env files.
+ */
 const COMPARED_KEYS = ["environment", "ports"] as const;
 
 /**
- * Loads files as docker stack does, and warns wherever docker compose would read them differently.
- * What only docker compose accepts is read in its way. Rejects with `ComposeError`.
+ * Loads files as docker stack does, and warns wherever docker compose would interpret them
+ * differently. Syntax that only docker compose accepts is interpreted by the docker compose rules.
+ * Rejects with `ComposeError`.
  */
 export async function loadStackProject(
   host: ComposeHost,
@@ -73,7 +77,10 @@ function createStackScope(
   return { lookup, diagnostics };
 }
 
-/** Returns the stack's warnings, and adds one for each difference that none of them explains. */
+/**
+ * Returns the stack's warnings. Adds a warning for each difference from docker compose that no
+ * existing warning covers.
+ */
 function addDifferences(stack: Project, compose: Project | undefined): readonly Diagnostic[] {
   const diagnostics = new Diagnostics();
   for (const warning of stack.warnings) diagnostics.add(warning);

@@ -26,7 +26,10 @@ export interface Project extends ProjectSource {
   readonly allServices: Services;
   readonly warnings: readonly Diagnostic[];
   readonly files: ProjectFiles;
-  /** Returns the variables of a definition such as `secrets.token`, which `include` can extend. */
+  /**
+   * Returns the variable scope of a definition such as `secrets.token`. A definition from an
+   * included file can have additional variables.
+   */
   readonly getScope: (definition: string) => VariableScope;
 }
 
@@ -61,7 +64,10 @@ interface LoadRequest {
   readonly scope: VariableScope;
   readonly dialect: Dialect;
   readonly selection?: ServiceSelection;
-  /** Reports undefined references and unsupported keys as warnings, for printing a fragment. */
+  /**
+   * Reports undefined references and unsupported keys as warnings instead of errors, so that an
+   * incomplete Compose file can be printed.
+   */
   readonly isLenient?: boolean;
 }
 
@@ -78,7 +84,8 @@ export async function loadProject(request: LoadRequest): Promise<Project> {
     : splitList(scope.lookup("COMPOSE_PROFILES", NO_LOCATION), ",");
   const services = selectEnabledServices(allServices, { ...selection, profiles }, diagnostics);
   for (const service of Object.values(services)) reportInvalidImage(service, diagnostics);
-  // The remaining checks would also report the consequences of these errors.
+  // Stop here if there are errors, because the remaining checks would report misleading follow-up
+  // errors.
   diagnostics.throwIfErrors();
 
   const getScope = (definition: string): VariableScope =>
@@ -128,7 +135,10 @@ function selectEnabledServices(
   return withOrigins(Object.fromEntries(enabled), getOrigins(all));
 }
 
-/** Keeps only the last of a service's mounts with the same target, and of its identical ports. */
+/**
+ * Removes duplicate mounts and ports from a service, keeping the last occurrence. Mounts are
+ * duplicates if they have the same target.
+ */
 function removeDuplicates(service: ComposeService): ComposeService {
   const lists = (["ports", "volumes", "secrets", "configs", "tmpfs"] as const).flatMap((key) => {
     const items = service[key];

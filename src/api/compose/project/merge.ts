@@ -23,10 +23,11 @@ const ITEM_IDENTITIES: Readonly<Record<string, (item: never, dialect: Dialect) =
 /** Lists that are replaced entirely instead of merged. */
 const REPLACED_LISTS = new Set(["command", "entrypoint", "test"]);
 
-/** Removes the items of the list under `key` that a later item replaces. */
+/** Deduplicates the list under `key`, keeping the last of the items that have the same identity. */
 export function removeReplacedItems<T>(key: string, items: readonly T[], dialect: Dialect): T[] {
   const identify = getEntry(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
-  // Items in the short syntax, as in a file that was not decoded, are compared as a whole.
+  // An undecoded file can contain items in the short syntax. Such items are compared by their
+  // entire value.
   const getIdentity = (item: T): string =>
     typeof item === "object" || key === "tmpfs" ? identify(item as never, dialect) : String(item);
   return [...new Map(items.map((item) => [getIdentity(item), item])).values()];
@@ -55,7 +56,7 @@ function mergeValues(key: string, base: unknown, override: unknown, dialect: Dia
       ? override
       : removeReplacedItems(key, [...base, ...override], dialect);
   if (!isMapping(base) || !isMapping(override)) return override;
-  // The options of one log driver are invalid for another.
+  // Do not merge the options of different log drivers, because each driver has its own options.
   const drivers = new Set([base["driver"], override["driver"], undefined]);
   if (key === "logging" && drivers.size > 2) return override;
   return mergeMappings(base, override, dialect);

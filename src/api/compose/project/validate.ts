@@ -41,7 +41,7 @@ function reportUnsupportedKeys(value: unknown, diagnostics: Diagnostics): void {
   }
 }
 
-/** Reports whether a value requests nothing, as `false` and `{}` do. */
+/** Reports whether a value leaves a feature disabled, such as `false` or `{}`. */
 function isNeutral(value: unknown): boolean {
   if (isMapping(value) || Array.isArray(value)) return Object.keys(value).length === 0;
   return value === false || value === "";

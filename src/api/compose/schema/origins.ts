@@ -1,5 +1,6 @@
-// Decoded mappings carry the source locations of their keys under a symbol. It survives spreading
-// and merging, and is invisible to `Object.entries`, `deepEqual` and serialization.
+// The symbol under which a decoded mapping stores the source locations of its keys. The property
+// survives spreading and merging, and is invisible to `Object.entries`, `deepEqual` and
+// serialization.
 import type { Location } from "../diagnostics.ts";
 import type { MergeTag } from "../syntax/yaml.ts";
 
@@ -15,7 +16,7 @@ export interface UnsupportedValue {
 export interface KeyOrigin {
   readonly at: Location;
   readonly tag?: MergeTag;
-  /** If set, the key is absent from the decoded mapping. */
+  /** Set if Kvorum does not support the key. The key is then omitted from the decoded mapping. */
   readonly unsupported?: UnsupportedValue;
 }
 
@@ -34,7 +35,10 @@ export function getOrigins(value: object): Origins {
   return (value as { readonly [ORIGINS]?: Origins })[ORIGINS] ?? UNKNOWN;
 }
 
-/** Returns the location of a key of a decoded mapping, or else that of the mapping. */
+/**
+ * Returns the source location of a key in a decoded mapping. Falls back to the location of the
+ * mapping itself.
+ */
 export function locate<T extends object>(owner: T, key?: keyof T & string): Location {
   const { at, keys } = getOrigins(owner);
   return (key === undefined ? undefined : keys.get(key)?.at) ?? at;

@@ -3,7 +3,9 @@ import { ComposeError, createComposeError, type Diagnostics } from "../diagnosti
 import { toPlainValue, type YamlValue } from "../syntax/yaml.ts";
 import { getOrigins, type KeyOrigin, type UnsupportedValue, withOrigins } from "./origins.ts";
 
-/** Selects the program whose reading of a file applies: docker compose or docker stack. */
+/**
+ * Selects whether a file is interpreted as docker compose or as docker stack would interpret it.
+ */
 export type Dialect = "compose" | "stack";
 
 export interface ReadContext {
@@ -27,12 +29,15 @@ type Field = Reader<unknown> | LimitedField<unknown>;
 type FieldResult<F> = F extends LimitedField<infer T> ? T : ReaderResult<F>;
 type Struct<S> = { readonly [K in keyof S]?: FieldResult<S[K]> };
 
-/** Declares a key that has no effect, and is named in a warning. */
+/** Declares a key that Kvorum ignores with a warning. */
 export function ignored(reason: string): LimitedField<never> {
   return { read: undefined, limitation: () => ({ action: "ignore", reason }) };
 }
 
-/** Declares a key that is an error, because running without it would be unsafe or pointless. */
+/**
+ * Declares a key that Kvorum rejects, because ignoring the key would make the service unsafe or
+ * useless.
+ */
 export function refused(reason: string): LimitedField<never> {
   return { read: undefined, limitation: () => ({ action: "refuse", reason }) };
 }
@@ -80,7 +85,8 @@ export function listOf<T>(read: Reader<T>): Reader<readonly T[]> {
 function suggestList(value: YamlValue): string {
   const [key, first] = value.kind === "map" ? ([...value.entries][0] ?? []) : [undefined, value];
   if (first?.kind !== "text") return "";
-  // A link is SERVICE:ALIAS, whereas a mapping reads as ALIAS: SERVICE.
+  // Swap the order for links: the list syntax is `SERVICE:ALIAS`, but a mapping is written as
+  // `ALIAS: SERVICE`.
   const pair = /\.links?$/.test(value.at.path) ? `${first.text}:${key}` : `${key}:${first.text}`;
   const item = key === undefined ? first.text.replace(/^-/, "") : pair;
   return `; did you mean ${JSON.stringify(`- ${item}`)} on the next line?`;
@@ -96,7 +102,10 @@ export function shortOrLong<T>(short: Reader<T>, long: Reader<T>): Reader<T> {
   return (value, context) => (value.kind === "text" ? short : long)(value, context);
 }
 
-/** Returns a reader for a struct whose short syntax is the value of `key`. */
+/**
+ * Returns a reader for a struct that can also be written as a single value. That value is assigned
+ * to the field `key`.
+ */
 export function withShorthand<T>(key: string, read: Reader<T>): Reader<T> {
   return shortOrLong(
     (value, context) =>
@@ -170,8 +179,8 @@ export function mappingOrList<T>(
 }
 
 /**
- * Returns a reader for a mapping with known keys. It skips `x-` extensions and empty values. `hint`
- * returns advice for an unknown key that resembles no known one.
+ * Returns a reader for a mapping with known keys. The reader skips `x-` extensions and empty
+ * values. `hint` returns advice for an unknown key when there is no spelling suggestion.
  */
 export function structOf<S extends Readonly<Record<string, Field>>>(
   fields: S,

@@ -84,7 +84,10 @@ export const durationValue = parseWith((text) => {
 /** Reads a size as bytes. -1 means unlimited. */
 export const byteSizeValue = parseWith((text) => (text === "-1" ? -1 : parseByteSize(text)));
 
-/** Reads a file mode. `0440`, `0o440` and the string `"440"` are octal; the number 288 is not. */
+/**
+ * Reads a file mode. `0440`, `0o440` and the string `"440"` are parsed as octal. A number without a
+ * prefix, such as 288, is parsed as decimal.
+ */
 export const fileModeValue: Reader<number> = (value, context) => {
   const text = stringValue(value, context);
   const isQuoted = value.kind === "text" && value.isQuoted;

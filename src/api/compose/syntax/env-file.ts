@@ -18,14 +18,14 @@ const ESCAPES: Readonly<Record<string, string>> = {
   v: "\v",
   '"': '"',
   "\\": "\\",
-  // Interpolation runs next, and turns this into one dollar sign.
+  // Escape the dollar sign, because the value is interpolated afterwards.
   $: "$$",
 };
 
 /**
- * Parses an env file as docker compose does, with quotes, comments, `export` and variables. The
- * scope takes precedence over earlier lines. Throws `ComposeError`, whose message never contains a
- * value.
+ * Parses an env file as docker compose does, with quotes, comments, `export` and variables.
+ * Variables in `scope` take precedence over those defined earlier in the file. Throws
+ * `ComposeError`. Error messages never include variable values.
  */
 export function parseEnvFile(file: string, text: string, scope: VariableScope): EnvEntries {
   const entries = new Map<string, EnvEntry>();
@@ -54,7 +54,10 @@ export function parseEnvFile(file: string, text: string, scope: VariableScope): 
   return entries;
 }
 
-/** Returns the text between the quotes that open in `first`, which may span several lines. */
+/**
+ * Returns the contents of the quoted string that starts in `first`. The string may span several
+ * lines.
+ */
 function readQuoted(first: string, lines: readonly string[], at: Location): string {
   const quote = first.charAt(0);
   const parts: string[] = [];

@@ -42,7 +42,10 @@ export function interpolate(text: string, at: Location, scope: VariableScope, de
   return result + rest;
 }
 
-/** Returns the index of the brace that closes the first one, or of the last if none balances it. */
+/**
+ * Returns the index of the closing brace that matches the first opening brace. If the braces are
+ * unbalanced, returns the index of the last closing brace.
+ */
 function findClosingBrace(text: string): number {
   let depth = 0;
   for (let index = 0; index < text.length; index++) {

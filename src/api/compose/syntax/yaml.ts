@@ -45,12 +45,12 @@ const TYPOS = [
     problem: 'a list item starts with "- "',
   },
 ];
-/** Number of such lines that are repaired, each at the cost of parsing the file again. */
+/** Maximum number of malformed lines to repair. Each repair requires parsing the file again. */
 const MAX_REPAIRS = 10;
 
 /**
- * Parses the documents of a YAML or JSON file. Records the errors after which the rest of the file
- * is still readable, and throws `ComposeError` for the others.
+ * Parses the documents of a YAML or JSON file. Recoverable errors are added to `diagnostics`.
+ * Throws `ComposeError` if an error makes the rest of the file unreadable.
  */
 export function parseYaml(file: string, text: string, diagnostics: Diagnostics): YamlValue[] {
   try {
@@ -77,7 +77,8 @@ function parseWithRepairs(
       schema: "failsafe",
       lineCounter: lines,
       prettyErrors: false,
-      // The library's check is quadratic, and would reject a repeated `<<`.
+      // Disable the library's duplicate key check, which takes quadratic time and would reject a
+      // repeated `<<`.
       uniqueKeys: false,
     });
     const [error] = documents.flatMap((document): readonly YAMLError[] => document.errors);
@@ -98,7 +99,10 @@ class TreeReader {
   readonly #lines: LineCounter;
   readonly #diagnostics: Diagnostics;
   readonly #aliasTargets = new Map<Alias, unknown>();
-  /** Remaining value budget. Aliases can expand a small file exponentially. */
+  /**
+   * Number of values that may still be read. The limit is needed because aliases can expand a small
+   * file exponentially.
+   */
   #remaining = MAX_COMPOSE_VALUES;
 
   constructor(file: string, lines: LineCounter, diagnostics: Diagnostics) {

@@ -24,7 +24,10 @@ export interface ServiceContext {
   readonly diagnostics: Diagnostics;
 }
 
-/** Returns a valid object name that is unique for the input, and equal to it if possible. */
+/**
+ * Converts the input to a valid object name. Valid input is returned unchanged, and different
+ * inputs produce different names.
+ */
 export function toObjectName(text: string, maxLength = MAX_NAME_LENGTH): string {
   const valid = text.replace(/[^\w-]/g, "-");
   if (valid === text && text.length <= maxLength && /[a-z0-9]$/i.test(text)) return text;
@@ -42,7 +45,10 @@ export function isExternal({ external = false }: ComposeResource): boolean {
   return external !== false;
 }
 
-/** Returns a resource's name. The project's name is its prefix, unless it is external or named. */
+/**
+ * Returns a resource's name in the cluster. The name is prefixed with the project name, unless the
+ * resource is external or has an explicit name.
+ */
 export function getResourceName(project: Project, key: string, resource: ComposeResource): string {
   const legacyName = typeof resource.external === "object" ? resource.external.name : undefined;
   return resource.name || legacyName || (isExternal(resource) ? key : `${project.name}_${key}`);

@@ -20,12 +20,16 @@ export type DataSection = "secrets" | "configs";
 export type DataNames = Readonly<Record<DataSection, ReadonlyMap<string, string>>>;
 
 const VERSION_BYTES = 5;
-/** Leaves room for the version in a name of 64 characters. */
+/**
+ * Maximum length of the base name, which leaves room for the version suffix within the 64-character
+ * limit.
+ */
 const MAX_BASE_NAME_LENGTH = 52;
 
 /**
- * Builds a secret or config that the project manages. In the compose dialect its name ends in a
- * hash of its contents, so that a change replaces the tasks that use it.
+ * Builds a secret or config that the project manages. In the compose dialect, the object's name
+ * ends in a hash of its contents, so that changing the contents replaces the tasks that use the
+ * object.
  */
 export async function buildDataSpec(
   project: Project,
@@ -55,7 +59,10 @@ export async function buildDataSpec(
   return { Name, Labels: withProjectLabel(project, source.labels), ...contents };
 }
 
-/** Uses a slow hash, because callers who cannot read a secret can still list its name. */
+/**
+ * Hashes the contents with scrypt. The hash becomes part of the secret's name, which is visible to
+ * callers who cannot read the secret, so it must be expensive to brute-force.
+ */
 async function hashContents(name: string, contents: object): Promise<string> {
   const derive = promisify<string, string, number, Buffer>(scrypt);
   return (await derive(JSON.stringify(contents), name, VERSION_BYTES)).toString("hex");

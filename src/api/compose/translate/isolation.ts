@@ -3,7 +3,10 @@ import { createComposeError } from "../diagnostics.ts";
 import { getEntry, locate } from "../schema/origins.ts";
 import { omitEmpty, type ServiceContext } from "./context.ts";
 
-/** Runtimes that isolate no more than the default one, or whose images fail without them. */
+/**
+ * Matches the runtimes that are safe to ignore. They either add no isolation over the default
+ * runtime, or their images fail to run under the default runtime.
+ */
 const ORDINARY_RUNTIME = /^(runc|crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
 const SELINUX_FIELDS = { user: "User", role: "Role", type: "Type", level: "Level" } as const;
 

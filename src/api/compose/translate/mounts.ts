@@ -14,7 +14,7 @@ import {
 } from "./context.ts";
 
 const DOCKER_SOCKET = "/var/run/docker.sock";
-/** Options that are applied, or that every tmpfs mount has. */
+/** The tmpfs options that Kvorum supports, including those that are always enabled. */
 const TMPFS_OPTIONS = ["ro", "size", "mode", "", "rw", "noexec", "nosuid", "nodev"];
 
 export function buildMounts(context: ServiceContext): Mount[] {

@@ -13,10 +13,13 @@ import {
 
 /** Networks that every engine has. They do not support aliases. */
 export const PREDEFINED_NETWORKS = ["host", "bridge"];
-/** Options of the bridge driver that restrict traffic, and that an overlay network would drop. */
+/** Bridge driver options that restrict traffic. An overlay network cannot enforce these options. */
 const RESTRICTING_OPTION = /\.(enable_icc|enable_ip_masquerade)=false$|\.host_binding_ipv4=(?!0\.)/;
 
-/** Returns a network's name. Unlike an engine, the cluster does not allow dots in it. */
+/**
+ * Returns a network's name in the cluster. Cluster network names cannot contain dots, although
+ * Docker Engine allows them.
+ */
 export function getNetworkName(project: Project, key: string): string {
   const definition = getEntry(project.document.networks, key) ?? {};
   return toObjectName(getResourceName(project, key, definition));

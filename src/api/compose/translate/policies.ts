@@ -9,7 +9,10 @@ const NANO = 1e9;
 /** The kernel's default CFS period, in microseconds. */
 const DEFAULT_CPU_PERIOD_US = 100_000;
 
-/** Reports whether a service is a job, by its mode or because another waits for it to complete. */
+/**
+ * Reports whether a service runs to completion. This is the case if it has a job mode, or if
+ * another service waits for it to complete.
+ */
 function isOneShot({ project, key, service }: ServiceContext): boolean {
   return (
     service.deploy?.mode?.endsWith("-job") === true ||
@@ -19,7 +22,10 @@ function isOneShot({ project, key, service }: ServiceContext): boolean {
   );
 }
 
-/** Returns the value of a setting that has a service key and a `deploy` key, which must agree. */
+/**
+ * Returns a setting that can be specified both on the service and under `deploy`. If both are set,
+ * the values must be equal.
+ */
 function chooseSetting(
   service: ComposeService,
   key: "scale" | "cpus" | "mem_limit" | "mem_reservation" | "pids_limit",
@@ -119,7 +125,8 @@ export function buildRestartPolicy(context: ServiceContext): RestartPolicy | und
 
 function getDefaultCondition(context: ServiceContext): RestartPolicy["Condition"] {
   if (isOneShot(context) && !context.service.deploy?.mode?.endsWith("-job")) return "none";
-  // With `none`, docker compose's default, the task of a failed node would never be replaced.
+  // Default to `on-failure`. With docker compose's default of `none`, a task on a failed node would
+  // never be replaced.
   return context.project.dialect === "compose" ? "on-failure" : undefined;
 }
 

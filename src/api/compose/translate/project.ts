@@ -28,7 +28,7 @@ export interface TranslatedService extends Translated<ServiceSpec> {
 /** A project in the workload model. It does not depend on the state of a cluster. */
 export interface Workload {
   readonly project: Project;
-  /** Each service comes after those that it depends on. */
+  /** The services in dependency order: each service comes after its dependencies. */
   readonly services: readonly TranslatedService[];
   readonly networks: readonly Translated<NetworkSpec>[];
   readonly secrets: readonly Translated<SecretSpec>[];
@@ -45,7 +45,9 @@ export interface TranslateOptions {
   readonly skipsDependencies?: boolean;
   /** Numbers of replicas that override those in the files. */
   readonly scale?: ReadonlyMap<string, number>;
-  /** Leaves out secrets and configs, whose files need not exist for validation. */
+  /**
+   * Skips secrets and configs, so that a project can be validated even if their files do not exist.
+   */
   readonly skipsData?: boolean;
 }
 

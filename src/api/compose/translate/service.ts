@@ -105,8 +105,9 @@ function buildDependencies({ project, service }: ServiceContext): ServiceDepende
 }
 
 /**
- * Reports whether a task can start before its predecessor stops: both must not write the same data,
- * nor compete for a port, a device or a place on a node.
+ * Reports whether a replacement task can start before the old task stops. This requires that the
+ * two tasks do not write the same data and do not compete for a port, a device or a per-node
+ * replica limit.
  */
 function canOverlap(task: TaskSpec, ports: readonly PortConfig[]): boolean {
   const { Mounts = [], Devices = [] } = task.ContainerSpec ?? {};

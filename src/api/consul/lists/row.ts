@@ -18,7 +18,7 @@ export interface ListRow {
 export interface ListResult {
   readonly rows: readonly ListRow[];
   readonly meta: ReadMeta;
-  /** True if the rows are already in their only supported order. */
+  /** True if the rows are already sorted and the client cannot select another sort order. */
   readonly isSorted?: boolean;
 }
 export type UiListHandler = (call: Call, context: RouteContext) => Promise<ListResult>;

@@ -11,7 +11,9 @@ interface LocalResource {
   list(context: RouteContext, filter: string): string;
   remove(context: RouteContext, id: string): Promise<void>;
   readonly id: Route["parameters"][number];
-  /** Suffix for the route summary that names what else is deregistered. */
+  /**
+   * Text appended to the route summary. It lists the related objects that are also deregistered.
+   */
   readonly summarySuffix: string;
 }
 

@@ -1,7 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { writeJson } from "../../../lib/util/json.ts";
 
-/** Encodes the CAs behind `auto_encrypt` certificates as `connect/ca/roots` does. */
+/**
+ * Encodes the CA certificates that sign `auto_encrypt` certificates, in the response format of
+ * `connect/ca/roots`.
+ */
 export function writeCaRoots(certificates: readonly string[]): string {
   const roots = certificates.map((pem, position) => {
     const { fingerprint, subject } = new X509Certificate(pem);

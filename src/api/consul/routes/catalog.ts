@@ -242,7 +242,10 @@ export const catalogRoutes: readonly Route[] = [
 
 export const REQUEST_DECODE_FAILED = "Request decode failed: ";
 
-/** Decodes a catalog request body. An unknown `Namespace` field gets Consul's Enterprise hint. */
+/**
+ * Decodes a catalog request body. If the body has a `Namespace` field, the error includes Consul's
+ * hint that namespaces require Consul Enterprise.
+ */
 function decodeCatalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
   try {
     return decodeBody(call.body, decode, REQUEST_DECODE_FAILED);

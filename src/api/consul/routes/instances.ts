@@ -17,7 +17,7 @@ import { translateIfRemote, translateInstance } from "../translate-addresses.ts"
 import { parsePassingParam } from "./health.ts";
 
 /**
- * Kvorum extension that lists all instances in one request, where Consul needs one request per
+ * Kvorum extension that lists all service instances in one request. Consul needs one request per
  * service.
  */
 export const instanceRoutes: readonly Route[] = [

@@ -38,7 +38,10 @@ const KEY = pathParam(
   "The key, which may contain slashes. Treated as a prefix with `recurse` or `keys`",
 );
 const lists = new KvListCache(LIST_CACHE_BYTES);
-/** Prevents browsers from running a raw value as a page of this origin. */
+/**
+ * Headers that prevent browsers from rendering a raw KV value as a web page with the agent's
+ * origin.
+ */
 const RAW_HEADERS = [
   "Content-Security-Policy",
   "sandbox",

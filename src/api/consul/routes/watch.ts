@@ -10,7 +10,10 @@ import { bytesResponse } from "../route-response.ts";
 import { RouteTable } from "../table.ts";
 import { type WatchSpec, WatchStream } from "../watch-stream.ts";
 
-/** Reads that accept `index` but never block, so a stream would miss their changes. */
+/**
+ * Read endpoints that accept `index` but never block. They cannot be watched, because a stream
+ * would miss their changes.
+ */
 const NON_BLOCKING_PATHS = [
   /^\/v1\/operator\//,
   /^\/v1\/query\/.*\/(execute|explain)$/,

@@ -6,7 +6,8 @@ import {
 } from "../../../lib/util/json.ts";
 
 /**
- * Object types that can be used as filter names. Each matches a prefix of the object's ID or name.
+ * Object types that can be used as filter names. Such a filter matches a prefix of the object's ID
+ * or name.
  */
 const KINDS = [
   "container",

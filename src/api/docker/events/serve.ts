@@ -13,9 +13,9 @@ import type { TimedEvent } from "./log.ts";
 import { parseEngineTimestamp } from "./time.ts";
 
 /**
- * Serves `GET /events` from the local engine and, on managers, the cluster. Sends past events in
- * time order, then live events until `until` or until either side disconnects. Invalid parameters
- * are rejected before anything is sent.
+ * Serves `GET /events` with events from the local engine and, on managers, from the cluster. Sends
+ * past events in time order, then live events. The stream ends at the `until` time, or when the
+ * client or the engine disconnects. Invalid parameters are rejected before anything is sent.
  */
 export async function serveEvents(
   context: EngineApiContext,

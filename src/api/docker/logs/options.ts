@@ -10,7 +10,7 @@ export interface LogOptions {
   readonly details: boolean;
 }
 
-/** The name has to fit into a gossip event. */
+/** The container name is limited because a log request must fit into a gossip event. */
 const MAX_CONTAINER_NAME_LENGTH = 128;
 const FALSE_VALUES = ["", "0", "no", "false", "none"];
 
@@ -21,7 +21,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
   const [stdout, stderr] = [flag("stdout"), flag("stderr")];
   if (!stdout && !stderr)
     throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
-  // Docker has no such parameter.
+  // The `container` parameter is a Kvorum extension.
   const container = query.get("container") ?? "";
   if (container.length > MAX_CONTAINER_NAME_LENGTH)
     throw new KvorumError(

@@ -13,7 +13,9 @@ import type { EngineApiContext } from "../system-routes.ts";
 import { type LogOptions, parseLogOptions } from "./options.ts";
 
 const STREAMS = { stdout: 1, stderr: 2 } as const;
-/** Docker's system error stream. A frame on it makes the client stop with an error. */
+/**
+ * ID of Docker's system error stream. A frame on this stream makes the client stop with an error.
+ */
 const ERROR_STREAM = 3;
 
 const LOGS = /^\/(services|tasks)\/([^/]+)\/logs$/;
@@ -53,8 +55,8 @@ export async function serveLogs(
 }
 
 /**
- * Returns the logs of a service or task from all nodes, or an error response. Lines are raw if the
- * task has a TTY, and otherwise framed by stream.
+ * Returns the logs of a service or task from all nodes, or an error response. If the task has a
+ * TTY, lines are sent as they are. Otherwise they use Docker's multiplexed stream format.
  */
 export async function readLogs(
   port: SwarmNodeApi,

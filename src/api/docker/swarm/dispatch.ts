@@ -20,8 +20,9 @@ const UPGRADE_REQUIRED =
   "The service uses options that older managers would ignore: upgrade all managers first";
 
 /**
- * Serves a cluster request on an agent. A write is decoded here and sent as a control method. A
- * read goes to the leader, which encodes the response directly from its store.
+ * Serves a cluster request on an agent. The agent decodes a write request and calls the matching
+ * control RPC. A read request is forwarded to the leader, which encodes the response directly from
+ * its store.
  */
 export async function sendSwarmRequest(
   backend: Backend,
@@ -37,14 +38,17 @@ export async function sendSwarmRequest(
   try {
     return await handleWrite(request, call);
   } catch (error) {
-    // A missing object is a result, so this code means that a server lacks the method.
+    // The RPC reports a missing object in its result. A `not-found` error therefore means that an
+    // older server does not implement the method.
     if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
     if (usesNewerFields(request)) return buildResponse(503, { message: UPGRADE_REQUIRED });
     return backend.call("Swarm.Request", { request, options });
   }
 }
 
-/** Creates the leader's handler for reads, and for the writes of older agents. */
+/**
+ * Creates the leader's handler for read requests, and for write requests that older agents forward.
+ */
 export const createEngineAdapter: EngineAdapterFactory = ({ context, ports, control }) => {
   const taskCounts = new TaskCounts();
   return async (request, checkHost) => {

@@ -1,6 +1,8 @@
 import { ControlError, type ControlErrorCode, type EngineResponse } from "../../../model/index.ts";
 
-/** An error in a Docker request for which no `ControlErrorCode` has Docker's status. */
+/**
+ * An error for a Docker request whose HTTP status does not correspond to any `ControlErrorCode`.
+ */
 export class SwarmApiError extends Error {
   override readonly name = "SwarmApiError";
   readonly status: number;
@@ -14,7 +16,10 @@ export class SwarmApiError extends Error {
 /** Creates a 500 error, which Docker returns for unclassified errors. */
 export const internalError = (message: string): SwarmApiError => new SwarmApiError(500, message);
 
-/** Docker's status for each code, and the gRPC code if the error comes from SwarmKit. */
+/**
+ * Maps each error code to Docker's HTTP status and, for errors that originate in SwarmKit, to the
+ * gRPC code.
+ */
 const DOCKER_ERRORS: Readonly<Record<ControlErrorCode, readonly [status: number, grpc?: string]>> =
   {
     "bad-request": [400],

@@ -99,7 +99,10 @@ function normalizeSpec({ Name = "", Driver, Templating, ...spec }: InputSpec): S
   };
 }
 
-/** Docker has no way to represent entries, so it does not see the objects that have them. */
+/**
+ * Reports whether a secret or config is visible in the Docker API. Objects with key-value entries
+ * are hidden, because Docker cannot represent them.
+ */
 function isVisible({ spec }: Row): boolean {
   return spec.Entries === undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Maximum number of unknown fields to warn about individually. More than this usually share one
- * cause.
+ * Maximum number of unknown fields that get individual warnings. A larger number of unknown fields
+ * usually has a single cause.
  */
 export const MAX_WARNINGS = 10;
 /** Number of list rows serialized per step, which takes well under a millisecond. */

@@ -6,7 +6,7 @@ import { LIST_CHUNK_ROWS } from "./limits.ts";
 
 /**
  * Responds with the rows for which `show` returns a value. Yields to the event loop regularly,
- * because 100,000 rows take seconds and the leader must keep sending heartbeats.
+ * because serializing 100,000 rows takes seconds and the leader must keep sending heartbeats.
  */
 export async function respondWithList<Row>(
   { context, request }: ReadContext,

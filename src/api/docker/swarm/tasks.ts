@@ -86,7 +86,7 @@ function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boole
   return (
     matchesPrefixFilter(filters, "name", formatTaskName(task)) &&
     matchesPrefixFilter(filters, "id", task.id) &&
-    // Tasks have no labels, so match the service's.
+    // Tasks have no labels of their own, so match against the labels of their service.
     hasLabels(filters, "label", view.services.get(task.serviceId)?.spec.Labels ?? {}) &&
     matchesFilter(filters, "service", task.serviceId) &&
     matchesFilter(filters, "node", task.nodeId) &&

@@ -38,8 +38,8 @@ function findNewestInSlot(view: SwarmView, name: string): TaskRow | undefined {
 
 /**
  * Handles `GET /swarm/why?name=web`, a Kvorum extension that explains the placement of a task, or
- * of all tasks of a service or node. With `port=8080`, it explains how the receiving node routes
- * connections to that port, and `name` is optional.
+ * of all tasks of a service or node. With `port=8080`, the response explains how the node that
+ * received the request routes connections to that port, and `name` is optional.
  */
 export const handleExplainRequest: ReadHandler = async (call) => {
   const slices = new TimeSlicer(call.context.platform.clock);

@@ -33,9 +33,10 @@ import {
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
 /**
- * Performs a server-side apply. It merges the configuration into the live object, and removes the
- * fields that only this manager had set and no longer sends. Throws 409 if it would change a field
- * of another manager, unless `force` is set. Returns a normalized object.
+ * Performs a server-side apply: merges the configuration into the live object. A field is removed
+ * if this manager was its only owner and the configuration no longer contains it. Throws 409 if the
+ * configuration would change a field that another manager owns, unless `force` is set. Returns a
+ * normalized object.
  */
 export function applyConfiguration(
   live: Fields | undefined,
@@ -76,7 +77,10 @@ export function applyConfiguration(
   return withOwners(object, previous === undefined ? [...updated, own] : updated);
 }
 
-/** An applier owns values, list items and empty objects, but not the objects around them. */
+/**
+ * Returns the paths that a manager owns after applying a configuration: leaf values, list items and
+ * empty objects. The manager does not own their parent objects.
+ */
 function listAppliedPaths(nodes: ReadonlyMap<FieldPath, FieldNode>): ReadonlySet<FieldPath> {
   const owned = [...nodes].filter(
     ([path, { isLeaf, value }]) =>
@@ -102,8 +106,9 @@ function mergeValue(live: unknown, applied: unknown, type: ValueType | undefined
 }
 
 /**
- * Removes abandoned values. Maps, lists and metadata lose only their abandoned entries, because
- * controllers add entries without recording an owner.
+ * Removes the values at the `abandoned` paths, which no manager owns any longer. Maps, lists and
+ * metadata are pruned entry by entry instead of being removed whole, because controllers add
+ * entries to them without recording an owner.
  */
 function prune(
   value: unknown,

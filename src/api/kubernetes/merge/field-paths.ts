@@ -16,7 +16,7 @@ export type FieldPath = string;
 
 export interface FieldNode {
   readonly value: unknown;
-  /** Whether the value is owned as a whole. */
+  /** Whether the value is atomic, which means that its parts cannot have separate owners. */
   readonly isLeaf: boolean;
 }
 
@@ -74,7 +74,7 @@ export function flattenObject(object: unknown, type: ValueType): ReadonlyMap<Fie
   return nodes;
 }
 
-/** Returns the paths that `after` adds, or at which it has another value. */
+/** Returns the paths that were added or whose values changed in `after`. */
 export function listChangedPaths(
   before: ReadonlyMap<FieldPath, FieldNode>,
   after: ReadonlyMap<FieldPath, FieldNode>,
@@ -89,7 +89,10 @@ export function isNamedField(path: FieldPath): boolean {
   return path.startsWith("f:", path.lastIndexOf(SEPARATOR) + 1);
 }
 
-/** Returns the paths together with the named fields that contain them. List items are not added. */
+/**
+ * Returns the paths plus each ancestor path that is a named field. Ancestors that are list items
+ * are not added.
+ */
 export function withNamedAncestors(paths: Iterable<FieldPath>): ReadonlySet<FieldPath> {
   const result = new Set(paths);
   for (const path of [...result]) {

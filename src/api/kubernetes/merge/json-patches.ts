@@ -24,12 +24,13 @@ export function applyMergePatch(original: unknown, patch: unknown): unknown {
 /** Applies a JSON patch (RFC 6902) to a copy. Throws 422 if an operation fails. */
 export function applyJsonPatch(original: unknown, patch: unknown): unknown {
   if (!Array.isArray(patch)) throw badRequest("a JSON patch must be a list of operations");
-  // The library cannot replace the root in place, so the document is one level down.
+  // The library cannot replace the root value in place, so wrap the document in a parent object.
   const root = { document: structuredClone(original) };
   let copiedBytes = 0;
   for (const [at, raw] of patch.entries()) {
     const operation = parseOperation(raw, at);
-    // Repeated copies could double the document with each operation.
+    // Limit the amount of copied data, because each `copy` operation could double the document's
+    // size.
     if (operation.op === "copy") copiedBytes += measureCopy(root, operation.from);
     if (copiedBytes > MAX_BODY_BYTES) throw tooLarge(`a patch may copy ${MAX_BODY_BYTES} bytes`);
     const failure = tryOperation(root, operation);
@@ -53,7 +54,10 @@ function parseOperation(raw: unknown, at: number): Operation {
   return { op, path: `/document${path}`, from: `/document${from ?? ""}`, value } as Operation;
 }
 
-/** The library skips tokens that could reach a prototype, which would edit the wrong place. */
+/**
+ * The library silently skips path segments such as `__proto__`, so a patch that contains them would
+ * modify the wrong location.
+ */
 function isPointer(text: unknown): boolean {
   if (typeof text !== "string" || /\/(__proto__|constructor|prototype)(\/|$)/.test(text))
     return false;

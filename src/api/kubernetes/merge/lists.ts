@@ -1,6 +1,9 @@
 import { asFields, type ListType } from "../../../model/kubernetes/schema/index.ts";
 
-/** Returns an item's identity as JSON: the key fields with their defaults, or the item in a set. */
+/**
+ * Returns a list item's identity as JSON. In a keyed list, the identity is the item's key fields
+ * with defaults applied. In a set, it is the item itself.
+ */
 export function getItemKey(
   item: unknown,
   { item: type }: ListType,
@@ -14,8 +17,8 @@ export function getItemKey(
 }
 
 /**
- * Indexes a list in its order. Lists may repeat a key, for example a port for TCP and UDP, so the
- * key includes the number of the occurrence.
+ * Builds an ordered map from keys to list items. A list may repeat a key, for example the same port
+ * for TCP and UDP, so each map key includes an occurrence number.
  */
 export function indexItems(
   items: readonly unknown[],
@@ -34,8 +37,9 @@ export function indexItems(
 }
 
 /**
- * Returns the merged items in the requested order. Items that the request does not mention keep
- * their position relative to the live ones. `newItems` decides on which side of them new items go.
+ * Returns the merged items in the requested order. Items that the request omits keep their relative
+ * position from the live list. `newItems` determines whether new items go before or after the
+ * omitted items.
  */
 export function orderItems(
   merged: ReadonlyMap<string, unknown>,

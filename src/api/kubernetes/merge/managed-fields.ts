@@ -58,7 +58,7 @@ export function trackUpdate(
   return withOwners(object, [...owners.filter((owner) => owner !== previous), own]);
 }
 
-/** Returns the values that a write through the manager's subresource can own. */
+/** Returns the values that the manager can own, based on the subresource that it writes to. */
 export function flattenOwnable(
   object: Fields | undefined,
   { subresource, type }: FieldManager,
@@ -107,7 +107,10 @@ export function withoutPaths({ entry, paths }: Owner, isLost: (path: FieldPath) 
   return { entry, paths: new Set([...paths].filter((path) => !isLost(path))) };
 }
 
-/** Sets `managedFields`, with the appliers first and without managers that own nothing. */
+/**
+ * Sets `managedFields`. Entries for Apply operations come first, and managers that own no fields
+ * are omitted.
+ */
 export function withOwners(object: Fields, owners: readonly Owner[]): Fields {
   const entries = owners
     .filter(({ paths }) => paths.size > 0)

@@ -7,10 +7,10 @@ import type { StreamFrame, TaskStream } from "../../../model/index.ts";
 import type { CommandRequest } from "./requests.ts";
 import { writeToClient } from "./websocket.ts";
 
-/** Version 5 adds the message that closes a channel. */
+/** Protocol version 5 adds a message for closing a single channel. */
 export const COMMAND_PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
 
-/** The first byte of each message. */
+/** Channel IDs. The first byte of each message identifies its channel. */
 const CHANNEL = { stdin: 0, stdout: 1, stderr: 2, status: 3, resize: 4, close: 255 } as const;
 const NORMAL_CLOSURE = 1000;
 
@@ -28,7 +28,8 @@ export async function serveCommand(
   }).on("error", () => undefined);
   const write = (channel: number, data: Uint8Array): Promise<void> =>
     writeToClient(client, Buffer.concat([Buffer.of(channel), data]));
-  // If the stream fails to open, the messages are still read, to complete the closing handshake.
+  // Read the client's messages even if the stream fails to open, so that the WebSocket closing
+  // handshake can complete.
   const opened = opening.catch(() => undefined);
   const close = async (): Promise<void> => (await opened)?.close();
   webSocket.once("close", () => void close());

@@ -15,7 +15,7 @@ const SPDY = "SPDY/3.1";
 
 type Options = Pick<KubernetesApiOptions, "backend" | "clock" | "logger">;
 
-/** Serves the streams of pods through streams to their tasks. */
+/** Serves pod logs, exec, attach and port forwarding by opening a stream to the pod's task. */
 export class TaskPodStreams implements PodStreams {
   readonly #options: Options;
 
@@ -39,7 +39,7 @@ export class TaskPodStreams implements PodStreams {
         if (remaining <= 0) await stream.close();
       });
     } catch (error) {
-      // A broken connection tells the client that the logs are incomplete.
+      // Destroy the connection, so that the client can tell that the logs are incomplete.
       if (remaining > 0) response.destroy();
       this.#logFailure(error);
     }
@@ -66,7 +66,7 @@ export class TaskPodStreams implements PodStreams {
     runInBackground(forwarder.run(), (error) => this.#logFailure(error));
   }
 
-  /** kubectl tunnels SPDY through a WebSocket, while Go programs often use it directly. */
+  /** kubectl tunnels SPDY through a WebSocket, whereas Go programs often use SPDY directly. */
   #acceptSpdy(upgrade: Upgrade): Duplex | undefined {
     const { message, socket, head } = upgrade;
     if (message.headers.upgrade?.toUpperCase() === SPDY) {

@@ -26,7 +26,7 @@ export class PortForwarder {
 
   /** Rejects on a protocol error, after closing the client's connection. */
   async run(): Promise<void> {
-    // Each connection may be waiting for `drain`.
+    // Disable the listener limit, because every forwarded connection may be waiting for `drain`.
     this.#client.setMaxListeners(0).once("close", () => {
       for (const id of this.#connections.keys()) void this.#close(id);
     });

@@ -72,7 +72,10 @@ function selectContainer({ metadata, spec }: Pod, query: URLSearchParams): strin
   );
 }
 
-/** Throws Kubernetes' errors for a container that has not run, or not run before. */
+/**
+ * Throws the same errors as Kubernetes if the container has not started, or if the request selects
+ * a previous run that does not exist.
+ */
 function requireLogs({ metadata, status }: Pod, container: string, previous: boolean): void {
   const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
   const { state, lastState } = statuses.find(({ name }) => name === container) ?? {};

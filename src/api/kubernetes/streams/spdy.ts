@@ -19,8 +19,8 @@ export type SpdyFrame =
   | { readonly kind: "ping"; readonly reply: Buffer };
 
 /**
- * The server side of the subset of SPDY/3.1 that Kubernetes uses, which has no flow control. The
- * headers of each direction share one zlib stream.
+ * Implements the server side of SPDY/3.1, limited to the features that Kubernetes uses. Flow
+ * control is not supported. In each direction, all header blocks share one zlib stream.
  */
 export class SpdyCodec implements Disposable {
   readonly #inflate = createInflate({ dictionary: SPDY_DICTIONARY });
@@ -45,7 +45,10 @@ export class SpdyCodec implements Disposable {
     }
   }
 
-  /** Encodes a SYN_REPLY without headers. Replies must be sent in the order of the calls. */
+  /**
+   * Encodes a SYN_REPLY frame without headers. The frames must be sent in the order in which they
+   * were encoded.
+   */
   async encodeReply(id: number): Promise<Buffer> {
     const headers = await transform(this.#deflate, encodeUint32(0));
     const prefix = CONTROL_PREFIX * 0x1_0000 + TYPE.synReply;

@@ -28,7 +28,8 @@ export function acceptWebSocket(
     throw badRequest(
       `this server requires a WebSocket with the subprotocol ${protocols.join(" or ")}; use kubectl 1.30 or later`,
     );
-  // `ws` rejects the slash in the name of the port-forward protocol.
+  // Remove the header and negotiate the subprotocol here, because the `ws` library rejects the
+  // slash in the port-forward protocol's name.
   delete message.headers[PROTOCOL_HEADER];
   const server = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES });
   server.on("headers", (headers) => headers.push(`Sec-WebSocket-Protocol: ${protocol}`));

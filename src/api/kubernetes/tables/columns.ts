@@ -62,7 +62,7 @@ export function describeSelector(selector: LabelSelector | undefined): string {
   return formatSelector(selector ?? {}) || NONE;
 }
 
-/** Joins the first items of a list, and counts the others. */
+/** Joins the first few items of a list, and appends the number of omitted items. */
 export function abbreviate(items: readonly (string | number)[], fallback: string): string {
   const shown = items.slice(0, 3).join(",") || fallback;
   return items.length > 3 ? `${shown} + ${items.length - 3} more...` : shown;
@@ -74,7 +74,10 @@ export function formatAge(time: unknown, now: number): string {
 
 const UNIT_SECONDS = { s: 1, m: 60, h: 3600, d: 86_400, y: 365 * 86_400 };
 type Unit = keyof typeof UNIT_SECONDS;
-/** The units in which kubectl shows a duration below each limit in seconds. */
+/**
+ * The units that kubectl uses to format durations. Each entry applies to durations below its limit,
+ * which is in seconds.
+ */
 const DURATION_FORMATS: readonly (readonly [limit: number, major: Unit, minor?: Unit])[] = [
   [2 * UNIT_SECONDS.m, "s"],
   [10 * UNIT_SECONDS.m, "m", "s"],

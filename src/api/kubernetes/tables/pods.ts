@@ -18,7 +18,7 @@ function listSidecarNames({ spec }: Pod): readonly string[] {
   return sidecars?.map(({ name }) => name) ?? [];
 }
 
-/** Returns the statuses of the containers that run for the pod's whole life. */
+/** Returns the statuses of the containers that run for the pod's entire lifetime. */
 function listLastingStatuses(pod: Pod): readonly ContainerStatus[] {
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const sidecars = listSidecarNames(pod);

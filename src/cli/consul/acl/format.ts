@@ -79,7 +79,10 @@ export function printJson(value: JsonValue, terminal: Terminal): void {
 }
 
 const LISTED_WIDTH = 14;
-/** Multi-line fields, which are printed last and below their label. */
+/**
+ * Fields with multi-line values. They are printed after all other fields, with the value below the
+ * label.
+ */
 const MULTILINE_FIELDS = new Set(["Rules", "Config"]);
 
 function formatLines(

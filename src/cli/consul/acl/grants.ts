@@ -60,7 +60,8 @@ export function buildGrants(flags: Flags, prefix = ""): JsonObject {
       const [name = "", datacenters = ""] = text.split(":");
       return { NodeName: name, Datacenter: datacenters };
     }),
-    // Older agents reject the field, even if it is empty.
+    // Send `TemplatedPolicies` only if a flag sets it, because older agents reject the field even
+    // if it is empty.
     ...(flags.has(template) || hasStrayVariable
       ? {
           TemplatedPolicies: [

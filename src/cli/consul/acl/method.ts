@@ -269,7 +269,10 @@ export const bindingRuleUpdateCommand: Command = {
   },
 };
 
-/** Builds a rule's `BindVars` from `-bind-vars`, or preserves those of `before`. */
+/**
+ * Builds a binding rule's `BindVars` from the `-bind-vars` flag. If the flag is not set, keeps the
+ * value from the existing rule, `before`.
+ */
 function buildBindVars(flags: Flags, before: JsonObject): JsonObject {
   if (!flags.has("bind-vars")) return { BindVars: before["BindVars"] };
   const [name = "", ...value] = flags.string("bind-vars").split("=");

@@ -43,7 +43,10 @@ export const createIdFlag = (kind: AclResourceKind): FlagSpec => ({
   kind: "string",
   help: `${kind.key} of the ${kind.name}, or a unique prefix of it.`,
 });
-/** Returns `-id` and, for tokens, its newer name `-accessor-id`. */
+/**
+ * Returns the definition of the `-id` flag. For tokens, also returns its newer alias
+ * `-accessor-id`.
+ */
 export const createIdFlags = (kind: AclResourceKind): readonly FlagSpec[] =>
   kind.key === "AccessorID"
     ? [

@@ -7,7 +7,10 @@ import type { ExecResult } from "./results.ts";
 const FAILED = 2;
 const INTERRUPTED = 1;
 
-/** Prints and counts the nodes' job results until none arrives within the wait time. */
+/**
+ * Prints and counts the job results that nodes report. Stops when no new result arrives within the
+ * wait time.
+ */
 export class JobProgress {
   readonly #terminal: Terminal;
   readonly #verbose: boolean;
@@ -44,14 +47,16 @@ export class JobProgress {
       const first = await Promise.race([next, timeout]);
       timeoutController.abort();
       if (stop.aborted) {
-        next.catch(() => undefined); // The stop signal aborts the pending read.
+        // Ignore the rejection of the pending read, which the stop signal aborts.
+        next.catch(() => undefined);
         return INTERRUPTED;
       }
       if (first === undefined || first.done === true) break;
       this.#handleResult(first.value);
       next = results.next();
     }
-    next.catch(() => undefined); // The caller aborts the pending read.
+    // Ignore the rejection of the pending read, which the caller will abort.
+    next.catch(() => undefined);
     this.#terminal.print(
       `${this.#finished} / ${this.#acknowledged} node(s) completed / acknowledged`,
     );

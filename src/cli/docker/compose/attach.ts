@@ -12,7 +12,7 @@ import { applyRequest, readNamespace } from "./workload-api.ts";
 
 /** The exit code of docker compose after an interrupt. */
 const INTERRUPTED = 130;
-/** How long the last lines of exited tasks may take to arrive. */
+/** How long to wait for the remaining log lines after the tasks have exited. */
 const LOG_DRAIN_MS = 500;
 
 /**
@@ -91,7 +91,7 @@ function isAbortingExit(flags: Flags, key: string, isJob: boolean, { status }: T
   return flags.bool("abort-on-container-exit") || flags.bool("abort-on-container-failure");
 }
 
-/** Suspends the services that still have tasks, and waits for those to stop. */
+/** Suspends the services that still have live tasks, and waits for those tasks to stop. */
 async function stopServices(
   { api, terminal }: DockerCommandContext,
   request: ApplyRequest,

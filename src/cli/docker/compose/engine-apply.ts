@@ -1,5 +1,6 @@
-// Deploys a stack through the Docker Engine API, for `--engine-api` and for clusters that predate
-// the workload API. Unlike that API, it stops at the first rejection without rolling back.
+// Deploys a stack through the Docker Engine API. This is used with `--engine-api` and for clusters
+// that predate the workload API. Unlike the workload API, it stops at the first rejected request
+// and does not roll back earlier changes.
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type {

@@ -34,7 +34,10 @@ export const composeCommandGroup: CommandGroup = {
   },
 };
 
-/** Moves the flags that precede the subcommand behind it, where `-f` could mean `--follow`. */
+/**
+ * Reorders the arguments so that the subcommand comes before all flags. A leading `-f` is rewritten
+ * to `--file`, because after the subcommand it could mean `--follow`.
+ */
 function moveLeadingFlags(args: readonly string[]): readonly string[] {
   const leading: string[] = [];
   let index = 0;

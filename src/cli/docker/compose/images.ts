@@ -17,13 +17,16 @@ import { printWarnings } from "./project.ts";
 const CONCURRENT_LOOKUPS = 8;
 
 export interface DeployedImage {
-  /** The image as the file named it. */
+  /** The image name as written in the Compose file. */
   readonly tag: string;
   readonly reference: string;
 }
 
 export interface ImageOptions {
-  /** `changed` resolves only the tags that differ from the deployed ones. */
+  /**
+   * When to resolve image tags to digests. With `changed`, a tag is resolved only if it differs
+   * from the deployed tag.
+   */
   readonly resolve: "always" | "changed" | "never";
   readonly build: "always" | "missing" | "never";
   readonly sendsAuth: boolean;
@@ -33,7 +36,9 @@ export interface ImageOptions {
   readonly deployed: ReadonlyMap<string, DeployedImage>;
 }
 
-/** Builds the images that need it, and resolves the tags of the others to digests. */
+/**
+ * Determines the image of each service, either by building it or by resolving its tag to a digest.
+ */
 export async function resolveImages(
   call: DockerCommandContext,
   workload: Workload,
@@ -42,7 +47,8 @@ export async function resolveImages(
   using engine = new LocalEngine(call);
   const resolver = new ImageResolver(call, engine, workload, options);
   const images = new Map<string, ResolvedImage>();
-  // Builds come first and in order, because one service can use the image of another.
+  // Run the builds first, one at a time, because a service may use an image that another service
+  // builds.
   for (const each of workload.services)
     if (each.service.build !== undefined) images.set(each.key, await resolver.resolveBuilt(each));
   const others = workload.services.filter(({ key }) => !images.has(key));
@@ -61,7 +67,10 @@ class ImageResolver {
   readonly #engine: LocalEngine;
   readonly #workload: Workload;
   readonly #options: ImageOptions;
-  /** One lookup for each image, so that all of its services get the same digest. */
+  /**
+   * Caches the digest lookup for each image, so that all services that use the image get the same
+   * digest.
+   */
   readonly #digests = new Map<string, Promise<string | KvorumError>>();
   readonly #built = new Map<string, ResolvedImage>();
 

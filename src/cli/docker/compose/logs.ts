@@ -16,7 +16,7 @@ export const composeLogs: DockerCommand = {
   usage: "compose logs [OPTIONS] [SERVICE...]",
   help: "Print the logs of a project's tasks on all nodes",
   flags: [
-    // After the command's name, -f means --follow.
+    // Drop the -f shorthand of --file, because this command uses -f for --follow.
     ...PROJECT_FLAGS.map(({ short, ...flag }) => (short === "p" ? { ...flag, short } : flag)),
     { name: "follow", short: "f", kind: "bool", help: "Follow log output" },
     { name: "index", kind: "int", help: "Show only the replica with this number" },
@@ -49,7 +49,7 @@ interface LogOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Prints the logs of services. Reports failures itself, and returns whether there was none. */
+/** Prints the logs of services and any errors that occur. Returns true if there were no errors. */
 export async function printProjectLogs(
   call: DockerCommandContext,
   project: string,

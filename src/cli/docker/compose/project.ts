@@ -95,11 +95,17 @@ export function printWarnings(terminal: Terminal, warnings: readonly Diagnostic[
 export interface DeployedProject {
   readonly name: string;
   readonly contents: NamespaceContents;
-  /** The services that the arguments name, or all of them. */
+  /**
+   * The services named in the arguments, or all of the project's services if there are no
+   * arguments.
+   */
   readonly services: readonly ServiceRow[];
 }
 
-/** Reads a project from the cluster. Its files need not be valid, and with `-p` need not exist. */
+/**
+ * Reads a deployed project from the cluster. This works even if the Compose files are invalid. If
+ * `-p` specifies the project name, the files do not have to exist.
+ */
 export async function readDeployedProject(call: DockerCommandContext): Promise<DeployedProject> {
   const name = await findProjectName(createLocalHost(call.terminal), getProjectOptions(call));
   const contents = await readNamespace(call.api, name);

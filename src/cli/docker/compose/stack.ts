@@ -86,7 +86,10 @@ export async function deployStack(
   return code;
 }
 
-/** Lists the stack's services. Throws if a service outside the stack has one of its names. */
+/**
+ * Lists the stack's deployed services. Throws if a service that the stack defines has the same name
+ * as an existing service outside the stack.
+ */
 async function listDeployedServices(
   { api }: DockerCommandContext,
   { project, services }: Workload,

@@ -8,17 +8,17 @@ import { getServiceKey } from "./project.ts";
 import { readNamespace } from "./workload-api.ts";
 
 export const POLL_INTERVAL_MS = 250;
-/** How long no node may fit a task before `up --detach` stops waiting for it. */
+/** How long `up --detach` keeps waiting for a task that cannot be scheduled on any node. */
 const BLOCKED_GRACE_MS = 1_500;
 
 interface WaitOptions {
   readonly project: string;
-  /** The project before the deployment. */
+  /** The state of the project before this deployment. */
   readonly before: NamespaceContents;
-  /** Names of the services in the cluster. */
+  /** The services to wait for, by the names that they have in the cluster. */
   readonly services: readonly string[];
   readonly goal: "started" | "ready";
-  /** 0 waits indefinitely. */
+  /** Maximum time to wait, or 0 to wait indefinitely. */
   readonly timeoutMs: number;
 }
 
@@ -99,8 +99,9 @@ function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"])
 }
 
 /**
- * Reports whether waiting is pointless. As in docker compose, a container that starts and then
- * fails is an error only with `--wait`, or if another service waits for it.
+ * Reports whether a service has failed, so that the command should stop waiting. As in docker
+ * compose, a container that starts and then fails counts as a failure only if `--wait` is set or
+ * another service depends on it.
  */
 export function hasFailed(
   { row, state, lastExit }: ServiceState,
@@ -122,7 +123,10 @@ export function hasFailed(
   return keepsFailing && (goal === "ready" || isAwaited);
 }
 
-/** Reports whether a service has no suitable node, or waits for a service that has none. */
+/**
+ * Reports whether a service cannot be scheduled on any node, or depends on a service that cannot be
+ * scheduled.
+ */
 function isStalled({ row, state }: ServiceState, all: readonly ServiceState[]): boolean {
   const dependencies = (row.spec.DependsOn ?? []).flatMap(({ Service }) =>
     all.filter((other) => other.row.spec.Name === Service && !hasReachedGoal(other, "ready")),

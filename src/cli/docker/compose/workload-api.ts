@@ -12,7 +12,10 @@ import type { Terminal } from "../../command.ts";
 import type { EngineApi } from "../engine-api.ts";
 import { getStringAt } from "../json.ts";
 
-/** The endpoint is a Docker Engine API, or an agent or leader that predates the workload API. */
+/**
+ * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
+ * because the agent or the leader is too old.
+ */
 export class WorkloadApiMissingError extends KvorumError {
   override readonly name = "WorkloadApiMissingError";
 
@@ -44,7 +47,10 @@ export function readNamespace(api: EngineApi, name: string): Promise<NamespaceCo
   return callWorkloadApi(api, `namespace/${encodeURIComponent(name)}`);
 }
 
-/** Applies a request entirely or not at all. With `workload`, a rejection names file and line. */
+/**
+ * Applies a request atomically. If `workload` is provided and the request is rejected, the error
+ * includes the file name and line number of the cause.
+ */
 export async function applyRequest(
   api: EngineApi,
   request: ApplyRequest,

@@ -39,7 +39,10 @@ export function buildUpdateConfig(
   return { ...(before ?? UPDATE_DEFAULTS), ...changes };
 }
 
-/** Docker's defaults, which are sent as soon as any one of the settings is specified. */
+/**
+ * Docker's default update settings. If a flag specifies any update setting, the unspecified
+ * settings are sent with these values.
+ */
 const UPDATE_DEFAULTS = {
   Parallelism: 1,
   Monitor: 5_000_000_000,

@@ -61,8 +61,8 @@ function checkLocalIdConflict(node: MergeCandidate, own: LanMergeGuardOptions): 
 }
 
 /**
- * Rejects a joining node that belongs to another cluster. Existing members may change cluster ID,
- * which happens when servers restore another cluster's snapshot.
+ * Rejects a joining node that belongs to another cluster. Existing members may change their cluster
+ * ID, because the ID changes when the servers restore a snapshot from another cluster.
  */
 function checkClusterId(
   { name, tags, gone }: MergeCandidate,

@@ -10,7 +10,10 @@ export class NodeIdIndex {
   readonly #names = new Map<string, string>();
   #pruneAt = MIN_PRUNE_SIZE;
 
-  /** Records the candidate's ID, or returns the reason why it cannot join with that ID. */
+  /**
+   * Records the node ID of a joining node. Returns a rejection reason if another live member
+   * already uses that ID.
+   */
   claim(
     { name, ip, port, tags, gone }: MergeCandidate,
     pool: Pool | undefined,
@@ -20,7 +23,7 @@ export class NodeIdIndex {
     if (gone || id === "" || pool === undefined || holderName === name) return undefined;
     const holder = holderName === undefined ? undefined : pool.member(holderName);
     const isInUse = holder?.status === "alive" && holder.tags.get("id")?.toLowerCase() === id;
-    // A duplicate ID at the same address is allowed, because it means that the agent restarted
+    // Allow a duplicate node ID at the same address. In that case, the same agent has restarted
     // under a new name.
     if (isInUse && (holder.ip !== ip || holder.port !== port)) {
       return `its node id "${id}" is in use by the running member "${holder.name}"; a cloned machine needs an empty data directory`;

@@ -7,8 +7,8 @@ import {
 import { consulVersion } from "../../../model/index.ts";
 
 /**
- * Tag that holds a server's cluster ID, once it has one. Specific to Kvorum and hidden from member
- * listings.
+ * The gossip tag in which a server advertises its cluster ID. This tag is specific to Kvorum and is
+ * hidden from member listings.
  */
 export const CLUSTER_TAG = "cluster";
 
@@ -31,7 +31,8 @@ export interface ServerTags extends AgentTags {
   /** The WAN gossip port, or `undefined` if there is no WAN pool. */
   readonly wanJoinPort?: number | undefined;
   /**
-   * The value of `-bootstrap-expect`, or 0 if unset. As in Consul, 1 is advertised as `bootstrap`.
+   * The value of `-bootstrap-expect`, or 0 if unset. As in Consul, a value of 1 is advertised with
+   * the `bootstrap` tag.
    */
   readonly expect?: number;
   readonly bootstrap?: boolean;

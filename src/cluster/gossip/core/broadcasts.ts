@@ -11,8 +11,9 @@ interface Broadcast {
 const PART_OVERHEAD_BYTES = 2;
 
 /**
- * Queue of gossip broadcasts, ordered by fewest transmissions, then longest, then newest. Each is
- * dropped after `retransmitLimit` transmissions (SWIM §4.1).
+ * A priority queue of gossip broadcasts. The broadcast with the fewest transmissions goes first,
+ * and ties favor longer and then newer messages. A broadcast is dropped after `retransmitLimit`
+ * transmissions (SWIM §4.1).
  */
 export class BroadcastQueue {
   readonly #mult: number;

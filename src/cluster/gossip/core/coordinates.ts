@@ -56,8 +56,8 @@ export class CoordinateClient {
   }
 
   /**
-   * Applies a sample. Returns false if the coordinate is non-finite or has the wrong dimensions, or
-   * the RTT is outside 0 to 10 s.
+   * Updates the local coordinate from a round-trip sample. Returns false if the peer's coordinate
+   * is not finite or has the wrong dimensions, or if the RTT is outside 0 to 10 s.
    */
   update(node: string, other: Coordinate, rttSeconds: number): boolean {
     if (!isUsable(other) || !(rttSeconds >= 0 && rttSeconds <= RTT_MAX_SECONDS)) return false;

@@ -116,9 +116,9 @@ export class GossipCore {
   }
 
   /**
-   * Returns the time of the next tick like `dueMs`, but skips gossip rounds that have nothing to
-   * send. Use it when the caller has no broadcasts queued. Rounds are never skipped during a probe
-   * or suspicion, because their timer is needed to detect event-loop stalls.
+   * Returns the time of the next tick, skipping gossip rounds that have nothing to send. Use this
+   * in place of `dueMs` when the caller has no broadcasts queued. No round is skipped during a
+   * probe or suspicion, because the gossip timer is then needed to detect event-loop stalls.
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;
@@ -237,8 +237,8 @@ export class GossipCore {
   }
 
   /**
-   * Compensates for a local stall: extends running probes and suspicions by its duration, and
-   * raises the health score at most once per probe interval.
+   * Compensates for an event-loop stall by extending active probes and suspicions by the length of
+   * the stall. Also raises the health score, at most once per probe interval.
    */
   #stalled(ms: number): void {
     const { nowMs, options, awareness } = this.#shared;

@@ -9,7 +9,10 @@ const COMPOUND_BYTES = 2;
 const PART_BYTES = 2;
 /** Gossip interval while this node is leaving. */
 const LEAVING_INTERVAL_MS = 50;
-/** Maximum parts in a compound message. Memberlist splits larger ones incorrectly. */
+/**
+ * Maximum number of parts in a compound message. Memberlist misparses compound messages with more
+ * parts.
+ */
 const MAX_PARTS = 127;
 
 /**

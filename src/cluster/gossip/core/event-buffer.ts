@@ -2,8 +2,8 @@ import { MAX_ITEMS_PER_LTIME } from "./limits.ts";
 import type { EventSlot, LamportTime, UserEvent } from "./messages.ts";
 
 /**
- * Number of slots in the deduplication buffer, one per Lamport time. Older duplicates cannot be
- * detected.
+ * Number of slots in the deduplication buffer. Each slot covers one Lamport time, so the buffer
+ * cannot detect duplicates that are older than this many Lamport times.
  */
 export const EVENT_BUFFER_SLOTS = 512;
 
@@ -24,8 +24,8 @@ export class DeduplicationBuffer<T> {
   }
 
   /**
-   * Records an item. Returns false if it is a duplicate or too old to check. `now` is the clock
-   * after witnessing `ltime`.
+   * Records an item. Returns false if the item is a duplicate or is too old to check. `now` is the
+   * value of the Lamport clock after the clock has observed `ltime`.
    */
   add(ltime: LamportTime, item: T, now: LamportTime): boolean {
     if (ltime > now) return false; // the clock rejected this time as implausible

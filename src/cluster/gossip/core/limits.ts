@@ -3,8 +3,8 @@ export const MEMBERS_MAX = 65_536;
 /** Incarnations are uint32 on the wire. */
 export const INCARNATION_MAX = 0xffff_ffff;
 /**
- * Lamport times are uint64 on the wire. Larger values cannot occur legitimately and are ignored to
- * prevent overflow.
+ * Highest accepted Lamport time. The wire format allows any uint64, but times above this limit
+ * never occur legitimately and are ignored to prevent overflow.
  */
 export const LAMPORT_MAX = 1n << 62n;
 /** Maximum number of buffered join and leave intents for members that are not known yet. */
@@ -18,5 +18,8 @@ export const RELAY_BYTES_MAX = 1400;
  * timeout when it is unhealthy itself and would otherwise declare most of the pool dead.
  */
 export const MAX_SUSPICION_EXTENSIONS = 3;
-/** Minimum pool size for extending suspicions. In smaller pools, a majority is not meaningful. */
+/**
+ * Minimum pool size at which suspicion timeouts may be extended. In a smaller pool, suspecting most
+ * members is not evidence of a local fault.
+ */
 export const MIN_MEMBERS_FOR_EXTENSION = 5;

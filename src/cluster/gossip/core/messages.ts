@@ -2,8 +2,8 @@
 export type LamportTime = bigint;
 
 /**
- * The reply address for acks, overriding the datagram's source. Memberlist always sets all three
- * fields.
+ * The address to which acks are sent, overriding the datagram's source address. Memberlist always
+ * sets the IP address, port and node name.
  */
 export interface ProbeSource {
   /** 4 or 16 bytes of an IP address. */
@@ -30,7 +30,9 @@ export interface IndirectPing extends ProbeSource {
 export interface Ack {
   readonly kind: "ack";
   readonly seqNo: number;
-  /** For a direct ack, the version byte 1 followed by a coordinate. */
+  /**
+   * In a direct ack, the payload is a version byte (1) followed by the sender's network coordinate.
+   */
   readonly payload: Uint8Array | undefined;
 }
 export interface Nack {
@@ -57,7 +59,10 @@ export interface AliveMessage {
   readonly addr: Uint8Array | undefined;
   readonly port: number;
   readonly meta: Uint8Array | undefined;
-  /** Six bytes: memberlist's lowest, highest and current version, then Serf's. */
+  /**
+   * Six protocol version bytes: the minimum, maximum and current memberlist versions, followed by
+   * the same three for Serf.
+   */
   readonly versions: Uint8Array | undefined;
 }
 /** An opaque payload for the Serf layer. */

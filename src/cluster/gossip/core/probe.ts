@@ -237,7 +237,8 @@ export class Prober {
       effects.push({ kind: "note", note: "only-stream-works", name: probe.row.name });
       return;
     }
-    // Missing nacks suggest that the problem is local (Lifeguard §III-A).
+    // If expected nacks did not arrive, this node may be the unhealthy one, so raise its health
+    // score (Lifeguard §III-A).
     awareness.change(
       probe.nacksExpected > 0
         ? probe.nacksExpected - Math.min(probe.nacks, probe.nacksExpected)

@@ -149,7 +149,7 @@ export class MembershipRules {
     this.#shared.effects.push({ kind: "member", change: "leave", member: toMember(row) });
   }
 
-  /** Declares members dead whose suspicion expired without a refutation. */
+  /** Marks a suspect member as dead if its suspicion timeout has expired without a refutation. */
   expireSuspicions(): void {
     const { members, self, nowMs } = this.#shared;
     const due = [...members.suspects].filter(
@@ -159,8 +159,8 @@ export class MembershipRules {
     const likelyLocal = this.#isLocalFailureLikely(due.length);
     for (const row of due) {
       const { suspicion } = row;
-      // Extend only if no other member confirmed the suspicion and the extension limit is not
-      // reached.
+      // Extend the suspicion timeout only if no other member has confirmed the suspicion and the
+      // extension limit has not been reached.
       if (
         likelyLocal &&
         suspicion !== undefined &&
@@ -177,8 +177,8 @@ export class MembershipRules {
   }
 
   /**
-   * Returns whether the problem is probably local: this node is at its worst health score and would
-   * declare over half the pool dead within a short time.
+   * Returns whether failed probes are probably caused by this node. This is assumed when the node
+   * has the worst health score and is about to declare over half the pool dead within a short time.
    */
   #isLocalFailureLikely(due: number): boolean {
     const { members, options, awareness, nowMs } = this.#shared;
@@ -191,8 +191,8 @@ export class MembershipRules {
   }
 
   /**
-   * Merges a peer's member list. Its dead members are only marked suspect, since others may still
-   * reach them.
+   * Merges a peer's member list. Members that the peer considers dead are only marked as suspect,
+   * because other nodes may still be able to reach those members.
    */
   merge(nodes: readonly PushPullNode[], join: boolean): void {
     const { self, options, effects } = this.#shared;
@@ -266,8 +266,8 @@ export class MembershipRules {
   }
 
   /**
-   * Returns whether a new address may claim this name: the holder has left or has been dead long
-   * enough.
+   * Returns whether a node at a new address may take this member's name. This is allowed if the
+   * member has left or has been dead long enough.
    */
   #canReclaimName(row: MemberRow): boolean {
     const { options, nowMs } = this.#shared;

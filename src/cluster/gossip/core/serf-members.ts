@@ -9,8 +9,8 @@ import type { Member } from "./types.ts";
 const INTENT_TTL_MS = 300_000;
 const REAP_INTERVAL_MS = 15_000;
 /**
- * For this long after a failure, reconnects are attempted ten times as often as in Serf, so that
- * short partitions heal quickly.
+ * How long a member's failure counts as recent. During this period, reconnects are attempted ten
+ * times as often as in Serf, so that short partitions heal quickly.
  */
 const RECENT_FAILURE_MS = 300_000;
 const RECENT_FAILURE_SPEEDUP = 10;
@@ -27,7 +27,10 @@ interface Row {
   status: SerfStatus;
   statusLTime: LamportTime;
   goneMs: number;
-  /** When to remove a member that was pruned while leaving. */
+  /**
+   * The time at which to delete this member. It is set if a prune request arrives while the member
+   * is still leaving.
+   */
   eraseAtMs: number;
   /** The last snapshot returned for this member. */
   snapshot: SerfMember | undefined;
@@ -44,8 +47,8 @@ interface Context {
 }
 
 /**
- * Tracks Serf member status. A member that goes down after a leave intent has left; otherwise it
- * has failed.
+ * Tracks the Serf status of each member. A member that goes down is marked as left if it announced
+ * a leave intent, and as failed otherwise.
  */
 export class SerfMembers {
   readonly #context: Context;

@@ -30,8 +30,8 @@ export interface SerfOptions {
   /** How long until a departed member is reaped, normally 24 h. */
   readonly tombstoneTimeoutMs: number;
   /**
-   * Interval between reconnect attempts, normally 30 s. For the first five minutes after a member
-   * fails, attempts are ten times as frequent.
+   * Interval between reconnect attempts, normally 30 s. Attempts are ten times as frequent during
+   * the first five minutes after a member fails.
    */
   readonly reconnectIntervalMs: number;
   readonly retransmitMult: number;
@@ -61,7 +61,10 @@ export type SerfEvent =
       readonly member: Member;
     }
   | { readonly kind: "message"; readonly message: SerfMessage }
-  /** The Serf state from a push/pull. `ignoreOld` suppresses events that predate a join. */
+  /**
+   * Merges the Serf state received in a push/pull. If `ignoreOld` is set, user events from before
+   * this node joined are not delivered.
+   */
   | { readonly kind: "merge"; readonly state: SerfState; readonly ignoreOld: boolean }
   /** This node joined a pool; broadcast a join intent. */
   | { readonly kind: "joined" }

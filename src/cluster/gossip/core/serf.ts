@@ -10,12 +10,12 @@ import { SerfMembers } from "./serf-members.ts";
 import type { SerfEffect, SerfEvent, SerfMember, SerfOptions } from "./serf-types.ts";
 
 /**
- * Above this queue depth, the most-transmitted broadcasts are dropped. As in Consul, the limit is
- * this or twice the member count, whichever is larger.
+ * Maximum depth of a broadcast queue, beyond which the most-transmitted broadcasts are dropped. As
+ * in Consul, large pools raise the limit to twice the member count.
  */
 const QUEUE_MAX = 4096;
 const QUEUE_CHECK_MS = 30_000;
-/** memberlist's type byte of a user message. */
+/** The memberlist type byte that identifies a user message. */
 const USER = 8;
 
 /**
@@ -209,7 +209,7 @@ export class SerfCore {
     this.#events.add({ bytes: this.#options.wrap(message) });
   }
 
-  /** Delivers an event if it is new, and returns whether it was. */
+  /** Delivers an event unless it has been seen before. Returns true if the event was delivered. */
   #deliver(event: UserEvent): boolean {
     this.#eventClock.witness(event.ltime);
     if (event.ltime < this.#minEventTime) return false;

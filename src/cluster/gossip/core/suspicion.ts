@@ -17,8 +17,8 @@ export class Suspicion {
   #extensions = 0;
 
   /**
-   * `n` is the number of known members, including dead and departed ones. The first accuser does
-   * not count as a confirmation.
+   * Starts a suspicion timer. `n` is the number of known members, including dead and departed ones.
+   * The member that first reported the suspicion does not count as a confirmation.
    */
   constructor(
     timing: GossipTiming,
@@ -46,7 +46,10 @@ export class Suspicion {
     return this.#extensions;
   }
 
-  /** Extends the suspicion by the minimum timeout because the problem may be local. */
+  /**
+   * Extends the suspicion by the minimum timeout. This is used when the local node, rather than the
+   * suspect, may be unhealthy.
+   */
   extend(): void {
     this.#extensions++;
     this.postpone(this.#minMs);
@@ -59,8 +62,8 @@ export class Suspicion {
   }
 
   /**
-   * Records a confirmation and shortens the timeout. Returns false if it is a duplicate or no more
-   * are needed.
+   * Records that another member confirmed the suspicion, and shortens the timeout. Returns false if
+   * that member was already counted or the suspicion has enough confirmations.
    */
   confirm(from: string): boolean {
     if (this.#accusers.size > this.#k || this.#accusers.has(from)) return false;

@@ -35,13 +35,14 @@ export interface GossipTiming {
   /** Maximum datagram payload, before compression and excluding outer framing. */
   readonly datagramBytes: number;
   /**
-   * Delay before a new address may claim a dead member's name, or 0 for never. Memberlist uses 0
-   * and Consul 30 s; Kvorum lets a rebuilt machine rejoin immediately.
+   * How long a member must be dead before a node at another address may take its name. A value of 0
+   * means never. Memberlist uses 0 and Consul uses 30 s, but Kvorum lets a rebuilt machine rejoin
+   * immediately.
    */
   readonly reclaimMs: number;
   /**
    * Disables Lifeguard (health score, nacks, dynamic suspicion timeouts and notifying suspects).
-   * For comparison only.
+   * This option exists only to compare Lifeguard with plain SWIM.
    */
   readonly plainSwim?: boolean;
 }

@@ -27,7 +27,10 @@ export interface GossipOptions {
   readonly address: Address;
   /** Node metadata, at most 512 bytes. */
   readonly meta: Uint8Array;
-  /** Six bytes: lowest, highest and current version of memberlist, then of Serf. */
+  /**
+   * Six protocol version bytes: the minimum, maximum and current memberlist versions, followed by
+   * the same three for Serf.
+   */
   readonly versions: Uint8Array;
   readonly timing: GossipTiming;
   /** Returns a random integer in [0, below). */
@@ -35,7 +38,10 @@ export interface GossipOptions {
   readonly encode: (message: DatagramMessage) => Uint8Array;
   /** Returns the payload for direct acks: this node's coordinate. */
   readonly ackPayload: () => Uint8Array | undefined;
-  /** Returns encoded messages to fill the space left after membership broadcasts. */
+  /**
+   * Returns additional encoded messages for the space that remains in a datagram after the
+   * membership broadcasts.
+   */
   readonly moreBroadcasts: (limitBytes: number) => readonly Uint8Array[];
   /**
    * Returns the reason to reject a member, or `undefined` to admit it. Called for every alive
@@ -43,8 +49,8 @@ export interface GossipOptions {
    */
   readonly refuse?: (member: AliveMessage | PushPullNode) => string | undefined;
   /**
-   * Returns the reason to reject a join's member list as a whole. Called after each entry has
-   * passed.
+   * Validates the complete member list received during a join, and returns a rejection reason if
+   * there is one. It is called after `refuse` has accepted every member.
    */
   readonly refuseList?: (members: readonly PushPullNode[]) => string | undefined;
   /**
@@ -69,7 +75,10 @@ export type GossipEvent =
   | { readonly kind: "merge"; readonly join: boolean; readonly nodes: readonly PushPullNode[] }
   /** A TCP ping was acknowledged. */
   | { readonly kind: "stream-ack"; readonly seqNo: number }
-  /** A datagram could not be sent. The failure is local, so the target is not suspected. */
+  /**
+   * A datagram could not be sent. The error occurred on this node, so the target member is not
+   * marked as suspect.
+   */
   | { readonly kind: "send-failed"; readonly to: Address }
   /** The process was stalled for this long. Probes and suspicions must not count that time. */
   | { readonly kind: "stalled"; readonly ms: number }
@@ -116,7 +125,7 @@ export type GossipEffect =
       readonly payload: Uint8Array | undefined;
     }
   | { readonly kind: "left" }
-  /** For logs and metrics. */
+  /** Reports a failure detector event, which is used only for logs and metrics. */
   | {
       readonly kind: "note";
       readonly note:

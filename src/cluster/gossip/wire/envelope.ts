@@ -102,8 +102,9 @@ function decryptDatagram(datagram: Uint8Array, decryption: DecryptionParams): Ui
 }
 
 /**
- * Encodes a stream message with optional compression and encryption. Unlike memberlist, skips
- * compression for large messages; peers accept both forms.
+ * Encodes a stream message with optional compression and encryption. Unlike memberlist, this
+ * function does not compress large messages. Peers accept both compressed and uncompressed
+ * messages.
  */
 export function encodeStream(
   message: StreamMessage,
@@ -137,7 +138,10 @@ export class StreamRejectedError extends WireError {}
 export class StreamReader {
   readonly #decryption: DecryptionParams;
   #bytes: Buffer = Buffer.alloc(0);
-  /** Total bytes scanned. Bounds the quadratic cost of a peer that sends one byte at a time. */
+  /**
+   * Total bytes scanned across all decode attempts. This total is limited because a peer that sends
+   * one byte at a time would otherwise cause quadratic work.
+   */
   #scannedBytes = 0;
   #neededBytes = 1;
 
@@ -199,7 +203,8 @@ export class StreamReader {
 }
 
 /**
- * Decodes a complete buffer, treating truncation as fatal because no more bytes can arrive for it.
+ * Decodes a message that has been fully received. No more bytes can arrive, so a `TruncatedError`
+ * is rethrown as a plain `WireError`.
  */
 function decodeComplete(read: () => StreamMessage): StreamMessage {
   try {

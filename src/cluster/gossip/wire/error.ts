@@ -8,9 +8,12 @@ export class WireError extends KvorumError {
   }
 }
 
-/** An incomplete message. For a datagram this is final; on a stream, more bytes may follow. */
+/**
+ * Thrown when a message is incomplete. A truncated datagram is invalid, but a stream can be decoded
+ * again after more bytes arrive.
+ */
 export class TruncatedError extends WireError {
-  /** Minimum total length needed before decoding is worth retrying. */
+  /** The number of bytes that must be buffered in total before decoding is retried. */
   readonly neededBytes: number;
   constructor(neededBytes: number) {
     super("Cannot read message: it is truncated");

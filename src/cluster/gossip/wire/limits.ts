@@ -1,11 +1,11 @@
 /**
- * Maximum parts in a compound message. Memberlist computes the header length modulo 256 and splits
- * larger ones incorrectly.
+ * Maximum number of parts in a compound message. Memberlist computes the header length modulo 256,
+ * so it misparses messages with more parts.
  */
 export const MAX_COMPOUND_PARTS = 127;
 /**
- * Maximum nesting of compression and compound layers. Memberlist uses two; the limit prevents CPU
- * exhaustion.
+ * Maximum nesting depth of compression and compound layers. Memberlist nests only two layers. The
+ * limit prevents CPU exhaustion.
  */
 export const MAX_LAYER_DEPTH = 8;
 /**
@@ -19,7 +19,8 @@ export const MAX_UNPACKED_BYTES = 20 * 1024 * 1024;
  */
 export const MAX_COMPRESSED_BYTES = 32 * 1024;
 /**
- * Maximum decompressed datagram size. Senders use 1,400 bytes, but receivers accept any UDP size.
+ * Maximum size of a decompressed datagram. Senders limit datagrams to 1,400 bytes, but receivers
+ * must accept the largest UDP payload.
  */
 export const MAX_UNPACKED_DATAGRAM_BYTES = 256 * 1024;
 /** Maximum size of an encrypted stream message. Matches memberlist. */

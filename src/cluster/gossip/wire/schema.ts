@@ -117,9 +117,9 @@ interface Field<T> {
 type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
 
 /**
- * Returns a struct codec. Structs are written as maps with keys in byte order. `fields` must be in
- * Go declaration order, because a struct may also arrive as a list. Unknown keys are skipped and
- * missing ones are zero.
+ * Returns a codec that encodes a struct as a map with bytewise sorted keys. `fields` must be in Go
+ * declaration order, because a peer may encode the struct as a list. When decoding, unknown keys
+ * are skipped and missing fields get their zero value.
  */
 export function structCodec<T extends object>(fields: Fields<T>): Codec<T> {
   const declared = Object.entries(fields) as [keyof T & string, Field<T[keyof T & string]>][];

@@ -238,8 +238,9 @@ export function encodeTags(tags: ReadonlyMap<string, string>): Buffer {
 }
 
 /**
- * Decodes node metadata into tags. Without the magic byte, it is a bare role (Serf protocol 2). A
- * malformed map yields the tags read so far.
+ * Decodes node metadata into tags. Metadata that does not start with the magic byte is treated as
+ * the `role` tag (Serf protocol 2). If the tag map is malformed, returns the tags decoded before
+ * the error.
  */
 export function decodeTags(meta: Uint8Array | undefined): ReadonlyMap<string, string> {
   if (meta === undefined || meta[0] !== META_MAGIC)

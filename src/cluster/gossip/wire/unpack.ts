@@ -2,9 +2,9 @@ import { TruncatedError, WireError } from "./error.ts";
 import { MAX_SKIP_DEPTH } from "./limits.ts";
 
 /**
- * Reads MessagePack with the same type coercions as go-msgpack 0.5.5, and throws `WireError` for
- * anything else. Nil decodes as the zero value. Lengths are checked against the input before
- * allocating.
+ * Reads MessagePack with the same type coercions as go-msgpack 0.5.5. Any other type mismatch
+ * throws `WireError`. Nil decodes as the zero value. Declared lengths are checked against the input
+ * size before memory is allocated.
  */
 export class Unpacker {
   readonly #bytes: Buffer;

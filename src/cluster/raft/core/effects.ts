@@ -28,15 +28,18 @@ export type Effect =
   /** This configuration is now in effect, whether or not it is committed. */
   | { readonly kind: "configuration"; readonly configuration: Configuration; readonly index: Index }
   /**
-   * The request was appended at indexes `first` to `last`. For a no-op change, both are the index
-   * of the current configuration.
+   * The request was appended to the log at indexes `first` to `last`. If a membership change has no
+   * effect, both fields hold the index of the current configuration.
    */
   | { readonly kind: "accepted"; readonly first: Index; readonly last: Index; readonly term: Term }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly reason: string }
   /** The linearizable reads in this batch can be served once `index` is applied. */
   | { readonly kind: "read-ready"; readonly batch: number; readonly index: Index }
   | { readonly kind: "transfer-failed"; readonly to: NodeId; readonly reason: string }
-  /** Discard entries up to and including `upTo`. Must be ordered with the surrounding writes. */
+  /**
+   * Discard log entries up to and including `upTo`. The driver must not reorder this compaction
+   * relative to log writes.
+   */
   | { readonly kind: "compact"; readonly upTo: Index }
   /** Read this range of the snapshot and send it in a `snapshot` message. */
   | {
@@ -49,8 +52,9 @@ export type Effect =
       readonly length: number;
     }
   /**
-   * Write a chunk of an incoming snapshot. Offset 0 starts a new one and aborts any other. After
-   * the `last` chunk, commit and restore it, then report `installed`.
+   * Write a chunk of an incoming snapshot. A chunk at offset 0 starts a new snapshot and aborts any
+   * snapshot in progress. After the `last` chunk, commit and restore the snapshot, then report
+   * `installed`.
    */
   | {
       readonly kind: "receive-chunk";

@@ -70,8 +70,8 @@ export function campaign(state: CoreState, force: boolean): void {
 }
 
 /**
- * Starts an election round. Its timeout is shorter than a follower's, since there is no leader to
- * disrupt.
+ * Starts an election round. The round uses a shorter timeout than a follower's election timeout,
+ * because an early retry cannot disrupt a leader when there is none.
  */
 function beginRound(state: CoreState, role: "pre-candidate" | "candidate"): void {
   state.role = role;
@@ -101,8 +101,8 @@ function requestVotes(
 }
 
 /**
- * Returns whether to ignore a vote request and its term because a leader lease may still be valid
- * (thesis §4.2.3).
+ * Returns whether this server must ignore a vote request, including the request's term. Requests
+ * are ignored while a leader lease may still be valid (thesis §4.2.3).
  */
 export function shouldIgnoreVoteRequest(state: CoreState, request: VoteRequest): boolean {
   return !request.pre && !request.force && state.withholding;
@@ -160,7 +160,7 @@ function countVotes(state: CoreState): void {
     if (state.role === "pre-candidate") campaign(state, false);
     else becomeLeader(state);
   } else if (outcome === "lost") {
-    // Keep the round's timer so that the retry is not immediate.
+    // Preserve the election timer so that this server does not start another election immediately.
     const { electionElapsed, electionTimeout } = state;
     becomeFollower(state, state.term, undefined);
     state.electionElapsed = electionElapsed;
@@ -169,8 +169,9 @@ function countVotes(state: CoreState): void {
 }
 
 /**
- * Handles a leadership transfer (thesis §3.10). Ignores the message if no heartbeat has been
- * received, or if a later one has, since the leader may have regained its lease.
+ * Handles TimeoutNow by starting an election (thesis §3.10). The message is ignored if this server
+ * has received no heartbeat in this term. It is also ignored if a newer heartbeat has arrived,
+ * because the leader may have regained its lease.
  */
 export function handleTimeoutNow(state: CoreState, from: NodeId, message: TimeoutNow): void {
   if (

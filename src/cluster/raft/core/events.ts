@@ -22,13 +22,13 @@ export type RaftEvent =
   | { readonly kind: "change"; readonly change: MembershipChange }
   | { readonly kind: "bootstrap"; readonly servers: readonly ServerEntry[] }
   /**
-   * Requests a read index; batch numbers increase by one. Yields `read-ready` later, unless
-   * leadership is lost.
+   * Requests a read index. Each request must use the next batch number. The core later emits
+   * `read-ready`, unless this server loses leadership first.
    */
   | { readonly kind: "read"; readonly batch: number }
   /**
-   * Transfers leadership to `to`, or to the most up-to-date voter. Ends with a leader change or
-   * `transfer-failed`.
+   * Transfers leadership to the server `to`, or by default to the most up-to-date voter. Either the
+   * leader changes or the core emits `transfer-failed`.
    */
   | { readonly kind: "transfer"; readonly to: NodeId | undefined }
   /** All writes up to this sequence number are on stable storage. */
@@ -37,7 +37,10 @@ export type RaftEvent =
   | { readonly kind: "unreachable"; readonly id: NodeId }
   /** A disk write or event-loop tick on this server exceeded its time limit. */
   | { readonly kind: "stalled"; readonly what: "disk" | "loop" }
-  /** Hands off leadership without waiting and halts. Used on shutdown or disk failure. */
+  /**
+   * Starts a leadership transfer and halts the core without waiting for the result. The driver
+   * sends this event on shutdown or disk failure.
+   */
   | { readonly kind: "resign" }
   /** A snapshot of the applied state is stored. */
   | { readonly kind: "snapshot-saved"; readonly meta: SnapshotMeta; readonly sizeBytes: number }

@@ -16,7 +16,10 @@ export interface LeadershipTransfer {
   timeoutNowSent: boolean;
 }
 
-/** The subset of `CoreState` that `Leadership` reads. Avoids a circular dependency. */
+/**
+ * The subset of `CoreState` that `Leadership` reads. Importing `CoreState` itself would create a
+ * circular dependency.
+ */
 interface LeaderStateView {
   readonly id: NodeId;
   readonly timing: RaftTiming;
@@ -95,7 +98,10 @@ export class Leadership {
     this.list = [...this.peers.values()];
   }
 
-  /** Drops peers whose removal is committed, once they have been notified or are unreachable. */
+  /**
+   * Stops tracking each peer whose removal is committed, once the peer has been sent that commit
+   * index or is unreachable.
+   */
   dropRemovedPeers(state: LeaderStateView): void {
     for (const peer of this.list) {
       if (peer.leavingAt === undefined || peer.leavingAt > state.commit) continue;

@@ -1,8 +1,11 @@
-/** Maximum entries per append, so that sending one takes much less than a heartbeat interval. */
+/**
+ * Maximum number of entries per append message. The limit keeps the time to send a message well
+ * below the heartbeat interval.
+ */
 export const MAX_APPEND_ENTRIES = 1024;
 /**
- * Maximum entry bytes per append. A single entry may exceed it: values reach 512 KiB and
- * transactions more.
+ * Maximum total size of the entries in one append message. A single entry may exceed this limit,
+ * because a value can be 512 KiB and a transaction can be larger still.
  */
 export const MAX_APPEND_BYTES = 512 * 1024;
 /** Maximum unacknowledged append messages per peer. */
@@ -19,8 +22,8 @@ export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 /** Maximum unacknowledged snapshot bytes per peer. */
 export const SNAPSHOT_WINDOW_BYTES = 1024 * 1024;
 /**
- * Maximum log size retained during a snapshot transfer so that the peer does not need another
- * snapshot afterward.
+ * Maximum size of the log that the leader retains during a snapshot transfer. The retained entries
+ * let the peer catch up afterward without needing another snapshot.
  */
 export const MAX_RETAINED_LOG_BYTES = 256 * 1024 * 1024;
 

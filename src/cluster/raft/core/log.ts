@@ -12,8 +12,8 @@ export function entryBytes(entry: Entry): number {
 export class EntryLog {
   #entries: Entry[];
   /**
-   * Index of the entry just before the first retained entry. Its term is unknown if the server
-   * restarted with a log that begins before the snapshot.
+   * Index of the entry just before the first retained entry. The term at this index is unknown if
+   * the server restarted with a log that begins before the snapshot.
    */
   #baseIndex: number;
   #baseTerm: Term | undefined;
@@ -102,7 +102,7 @@ export class EntryLog {
       this.#bytes -= entryBytes(entry);
   }
 
-  /** Discards entries up to and including `upTo`, retaining its term. */
+  /** Discards entries up to and including `upTo`, but remembers the term of the entry at `upTo`. */
   compact(upTo: Index): void {
     const term = this.termAt(upTo);
     assert(term !== undefined && upTo <= this.lastIndex, "only what is in the log is compacted");

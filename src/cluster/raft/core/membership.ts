@@ -15,7 +15,10 @@ export const EMPTY_CONFIGURATION: Configuration = { servers: [] };
  * committed (thesis §4.1).
  */
 export class ConfigurationHistory {
-  /** Ordered by index. The first comes from the snapshot, or is empty at index 0. */
+  /**
+   * The configurations, ordered by log index. The first entry comes from the snapshot. If there is
+   * no snapshot, the first entry is an empty configuration at index 0.
+   */
   #history: IndexedConfiguration[];
 
   constructor(snapshot: SnapshotMeta | undefined, entries: readonly Entry[]) {

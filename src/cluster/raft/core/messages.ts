@@ -2,9 +2,9 @@ import type { Index, Term } from "../../../lib/util/ids.ts";
 import type { Entry, SnapshotMeta } from "./types.ts";
 
 /**
- * A message between Raft servers, as a plain object ready for msgpack. `term` is the sender's,
- * except in pre-votes. Messages must not be mutated, because one object may be sent to several
- * peers.
+ * A message between Raft servers, as a plain object that can be encoded as MessagePack. `term` is
+ * the sender's current term, except in pre-votes. Messages must not be mutated, because one object
+ * may be sent to several peers.
  */
 export type RaftMessage =
   | VoteRequest
@@ -20,8 +20,8 @@ export type RaftMessage =
   | TimeoutNow;
 
 /**
- * RequestVote (Raft paper §5.2). For a pre-vote (thesis §9.6), `term` is the proposed term and no
- * server changes its own.
+ * RequestVote (Raft paper §5.2). In a pre-vote (thesis §9.6), `term` is only the proposed term, and
+ * no server updates its current term.
  */
 export interface VoteRequest {
   readonly kind: "vote-request";
@@ -36,7 +36,10 @@ export interface VoteRequest {
   readonly lastTerm: Term;
 }
 
-/** A granted pre-vote carries the requested term; all other responses carry the sender's. */
+/**
+ * The response to RequestVote. If a pre-vote is granted, `term` is the term from the request.
+ * Otherwise, `term` is the responder's current term.
+ */
 export interface VoteResponse {
   readonly kind: "vote-response";
   readonly term: Term;
@@ -74,14 +77,15 @@ export interface AppendReject {
 }
 
 /**
- * A leader heartbeat. `commit` never exceeds the receiver's match index. The response echoes `sent`
- * for the lease and `read` for ReadIndex (thesis §6.4).
+ * A heartbeat from the leader. `commit` never exceeds the receiver's match index. The follower
+ * echoes `sent` to renew the leader lease, and echoes `read` to confirm ReadIndex requests (thesis
+ * §6.4).
  */
 export interface Heartbeat {
   readonly kind: "heartbeat";
   readonly term: Term;
   readonly commit: Index;
-  /** The leader's time in ticks when it was sent. */
+  /** The time at which the leader sent this heartbeat, in ticks on the leader's clock. */
   readonly sent: number;
   /** The latest read batch awaiting leadership confirmation, or 0 if none. */
   readonly read: number;

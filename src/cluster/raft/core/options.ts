@@ -16,8 +16,9 @@ export interface RaftTiming {
 }
 
 /**
- * With 10 ms ticks: 50 ms heartbeat (the driver uses a longer one), 500 to 1000 ms election
- * timeout, 250 ms vote withholding and a 200 ms lease.
+ * The default timing. With 10 ms ticks, the election timeout is 500 to 1000 ms, the lease lasts 200
+ * ms, and a follower rejects vote requests for 250 ms after hearing from the leader. The heartbeat
+ * interval is 50 ms, but the driver overrides it with a longer interval.
  */
 export const DEFAULT_TIMING: RaftTiming = {
   heartbeatTicks: 5,
@@ -31,7 +32,7 @@ export interface RaftCoreOptions {
   readonly timing: RaftTiming;
   /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
-  /** Trailing log to retain after a snapshot: this many entries, capped at this many bytes. */
+  /** The maximum number and total size of the log entries to retain after a snapshot. */
   readonly tail: { readonly entries: number; readonly bytes: number };
   readonly stored: {
     readonly hardState: HardState;

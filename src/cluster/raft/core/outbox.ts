@@ -70,7 +70,9 @@ export class Outbox {
     for (const write of this.#pending) write.last = Math.min(write.last, index - 1);
   }
 
-  /** Marks everything up to `index` as stable because a stored snapshot covers it. */
+  /**
+   * Marks all entries up to `index` as persisted, because a stored snapshot includes those entries.
+   */
   stableAt(index: Index): void {
     this.#stable = Math.max(this.#stable, index);
   }

@@ -15,12 +15,13 @@ export function releaseReads(state: CoreState): void {
 }
 
 /**
- * Returns whether the leader lease is valid `sinceTick` real ticks after the last tick (thesis
- * §6.4.1). The lease runs from the send time of a heartbeat that a quorum acknowledged, and those
- * servers withhold votes for longer than it lasts.
+ * Returns whether the leader lease is valid (thesis §6.4.1). `sinceTick` is the real time since the
+ * last tick, in ticks. The lease starts at the send time of a heartbeat that a quorum acknowledged,
+ * and the servers in that quorum reject vote requests until after the lease expires.
  *
- * There is no lease during a leadership transfer, which overrides vote withholding, or after the
- * leader removes itself, since the remaining servers may form a quorum alone.
+ * The lease is invalid during a leadership transfer, because followers then vote immediately. It is
+ * also invalid after the leader removes itself, because the remaining servers may form a quorum
+ * without the leader.
  */
 export function holdsLease(state: CoreState, sinceTick: number): boolean {
   const { lead } = state;

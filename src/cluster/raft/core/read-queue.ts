@@ -27,8 +27,8 @@ export class ReadQueue {
   }
 
   /**
-   * Assigns a read index to batches that were waiting for the term's first commit. Returns true if
-   * there were any.
+   * Assigns a read index to the batches that were waiting for the first commit of this term.
+   * Returns true if any batch was waiting.
    */
   assignIndex(index: Index): boolean {
     let begun = false;

@@ -130,7 +130,8 @@ export function handleAppendOk(
   message: AppendOk,
 ): void {
   const { match } = message;
-  // Ignore an index beyond the leader's log, which cannot be from this term.
+  // Ignore a match index beyond the end of the leader's log. Such a response cannot belong to this
+  // term.
   if (match > state.log.lastIndex) return;
   const { sending } = peer;
   if (sending !== undefined && match < sending.meta.index) return;
@@ -164,7 +165,8 @@ export function handleAppendReject(
     peer.state === "probe" &&
     message.conflictIndex <= peer.match
   ) {
-    // The peer lost entries that it had synced. Lowering its match index is the safe choice.
+    // The peer has lost entries that it previously acknowledged. Lower its match index so that the
+    // leader resends those entries.
     peer.match = asIndex(Math.max(0, message.conflictIndex - 1));
   } else if (message.prevIndex <= peer.match) return;
   peer.toProbe(asIndex(Math.max(nextAfterConflict(state, message), peer.match + 1)));

@@ -48,8 +48,8 @@ export function propose(state: CoreState, commands: readonly Uint8Array[]): void
 }
 
 /**
- * Applies a membership change. Allows one at a time, and only after the leader has committed in its
- * term (thesis §4.1).
+ * Applies a membership change. Only one change may be in progress at a time, and the leader must
+ * first have committed an entry in its current term (thesis §4.1).
  */
 export function changeMembership(state: CoreState, change: MembershipChange): void {
   const lead = requireLeadership(state, "change the configuration");
@@ -90,8 +90,8 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
 }
 
 /**
- * Returns whether a peer is responsive and within one election timeout of the end of the log
- * (thesis §4.2.1).
+ * Returns whether a peer is responsive and its log lags the leader's by at most one election
+ * timeout (thesis §4.2.1).
  */
 function isCaughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
   if (id === state.id) return true;
@@ -104,7 +104,10 @@ function isCaughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
   );
 }
 
-/** Writes the first entry of a new cluster, which is identical on all bootstrapped servers. */
+/**
+ * Bootstraps a new cluster by writing the first log entry. Every bootstrapped server writes an
+ * identical entry.
+ */
 export function bootstrap(state: CoreState, servers: readonly ServerEntry[]): void {
   const problem = validateRaftConfiguration(servers);
   if (state.log.lastIndex > 0)

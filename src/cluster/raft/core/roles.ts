@@ -13,8 +13,8 @@ export function becomeFollower(state: CoreState, term: Term, leader: NodeId | un
     state.lastHeartbeatSent = -1;
     state.out.writeHardState(state.hardState);
   }
-  // Only the leader holds a lease, and stepping down ends it, so this server may grant votes
-  // immediately.
+  // A leader that steps down gives up its lease, and no other server holds a lease. This server may
+  // therefore grant votes immediately.
   if (state.role === "leader") state.ticksSinceLeaderContact = state.timing.withholdTicks;
   state.role = "follower";
   state.lead = undefined;

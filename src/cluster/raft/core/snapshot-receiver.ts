@@ -10,8 +10,9 @@ import type { SnapshotMeta } from "./types.ts";
 export function handleChunk(state: CoreState, from: NodeId, chunk: SnapshotChunk): void {
   const { meta } = chunk;
   if (meta.index <= state.commit || state.log.termAt(meta.index) === meta.term) {
-    // The log already covers the snapshot (figure 13, step 6), and a snapshot contains only
-    // committed entries.
+    // The local log already contains the snapshot's entries, so skip the transfer (Raft paper,
+    // figure 13, step 6). A snapshot contains only committed entries, so the commit index can
+    // advance.
     if (meta.index > state.commit) state.commit = meta.index;
     state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: meta.index });
     return;
@@ -52,7 +53,10 @@ function sameSnapshot(
   );
 }
 
-/** Starts receiving a new snapshot. Requires offset 0 and no restore in progress. */
+/**
+ * Starts receiving a new snapshot. Returns `undefined` if the chunk's offset is not 0 or another
+ * snapshot is being restored.
+ */
 function startReceiving(
   state: CoreState,
   from: NodeId,

@@ -34,8 +34,8 @@ export function sendChunks(state: CoreState, peer: Progress): void {
 }
 
 /**
- * Handles a snapshot ack. An offset lower than before means that the peer lost data, which is
- * resent.
+ * Handles a snapshot ack. If the acknowledged offset has decreased, the peer has lost data and the
+ * leader resends from that offset.
  */
 export function handleSnapshotAck(state: CoreState, peer: Progress, ack: SnapshotAck): void {
   const { sending } = peer;
@@ -55,8 +55,9 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
 }
 
 /**
- * Resumes a stalled snapshot transfer from the last acknowledged offset. If the peer has
- * acknowledged every byte, requests its current offset instead.
+ * Resumes a stalled snapshot transfer from the last acknowledged offset. If the peer has already
+ * acknowledged every byte, there is nothing to resend, so the leader queries the peer's current
+ * offset.
  */
 export function retryStalledSnapshot(state: CoreState, peer: Progress): void {
   const { sending } = peer;

@@ -93,8 +93,8 @@ export class CoreState {
     if (meta !== undefined) this.out.stableAt(meta.index);
     this.snapshot = stored.snapshot;
     this.commit = meta?.index ?? asIndex(0);
-    // This server may have confirmed a lease before it crashed, so it withholds its vote as if it
-    // had just heard from the leader.
+    // This server may have renewed a leader's lease just before crashing. It therefore rejects vote
+    // requests as if it had just heard from the leader.
     this.ticksSinceLeaderContact =
       this.log.lastIndex > 0 && !this.soleVoter ? 0 : this.timing.withholdTicks;
     this.resetElectionTimer();
@@ -137,8 +137,9 @@ export class CoreState {
 }
 
 /**
- * Returns the entries if they are consistent with the snapshot, otherwise none. A crash during
- * snapshot installation can leave a log that ends before the snapshot or conflicts with it.
+ * Returns the entries if they are consistent with the snapshot, and an empty list otherwise. A
+ * crash during snapshot installation can leave a log that ends before the snapshot or conflicts
+ * with the snapshot.
  */
 export function entriesConsistentWithSnapshot(
   entries: readonly Entry[],

@@ -16,7 +16,8 @@ export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessag
     case "heartbeat":
     case "commit":
     case "snapshot":
-      // The leader may belong to a configuration that this server has not received yet.
+      // Accept these messages even from an unknown server, because the leader may belong to a
+      // configuration that this server has not received yet.
       return true;
     case "timeout-now":
       return false;
@@ -31,7 +32,10 @@ export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessag
   }
 }
 
-/** Returns false for pre-vote requests and granted pre-votes, whose term is only proposed. */
+/**
+ * Returns whether the message's term may raise this server's term. Pre-vote requests and granted
+ * pre-votes never do, because they only propose a term.
+ */
 export function raisesTerm(message: RaftMessage): boolean {
   if (message.kind === "vote-request") return !message.pre;
   return !(message.kind === "vote-response" && message.pre && message.granted);

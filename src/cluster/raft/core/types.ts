@@ -22,7 +22,10 @@ export type Entry =
 
 export interface ServerEntry {
   readonly id: NodeId;
-  /** Last known `ip:port` of its RPC listener. Never used as its identity. */
+  /**
+   * The last known `ip:port` of the server's RPC listener. Servers are identified by ID, never by
+   * address.
+   */
   readonly address: string;
   /** Learners receive the log but do not vote (thesis §4.2.1). */
   readonly suffrage: "voter" | "learner";
@@ -58,7 +61,8 @@ export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 /** A single-server membership change. Only one may be in progress (thesis §4.1). */
 export type MembershipChange =
   /**
-   * Adds a learner, or updates an existing server's address or name without changing its suffrage.
+   * Adds a server as a learner. If the server already exists, updates its address or name without
+   * changing whether it is a voter.
    */
   | {
       readonly kind: "add-learner";
@@ -67,8 +71,8 @@ export type MembershipChange =
       readonly name: string;
     }
   /**
-   * Promotes a learner to voter. Rejected with `conflict` if it lags by more than one election
-   * timeout.
+   * Promotes a learner to a voter. The change is rejected with `conflict` if the learner lags by
+   * more than one election timeout.
    */
   | { readonly kind: "promote"; readonly id: NodeId }
   | { readonly kind: "demote"; readonly id: NodeId }

@@ -12,7 +12,10 @@ const TAG_BYTES = 16;
 /** A file key encrypts only one message, so the nonce can be constant. */
 const NONCE = Buffer.alloc(12);
 const HEADER_BYTES = MAGIC.length + NONCE.length + KEY_BYTES + TAG_BYTES;
-/** Data keys are numbered from 1, so a wrapped file key cannot be mistaken for one. */
+/**
+ * The key number under which a backup's file key is wrapped. Data keys are numbered from 1, so a
+ * file key cannot be mistaken for a data key.
+ */
 const FILE_KEY_NUMBER = 0;
 
 export async function* encryptBackup(
@@ -22,7 +25,8 @@ export async function* encryptBackup(
   const key = randomBytes(KEY_BYTES);
   const cipher = createCipheriv("aes-256-gcm", key, NONCE);
   let header = Buffer.concat([MAGIC, wrapKey(master, FILE_KEY_NUMBER, key)]);
-  // The header goes out with the first chunk, so that a caller who stops early closes `chunks`.
+  // Yield the header together with the first chunk. If the header were yielded before the loop, a
+  // caller that stopped early would leave `chunks` open.
   for await (const chunk of chunks) {
     yield Buffer.concat([header, cipher.update(chunk)]);
     header = Buffer.alloc(0);
@@ -31,8 +35,9 @@ export async function* encryptBackup(
 }
 
 /**
- * Decrypts a backup, or passes it through if it is not encrypted. The output is authentic only once
- * the stream has ended. Throws `config` if none of the keys fits, or `corrupt`.
+ * Decrypts a backup. An unencrypted backup is passed through unchanged. The output is not
+ * authenticated until the stream has ended. Throws `config` if no key can decrypt the backup, or
+ * `corrupt` if the backup is damaged.
  */
 export async function* decryptBackup(
   chunks: AsyncIterable<Uint8Array>,

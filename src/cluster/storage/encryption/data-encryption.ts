@@ -129,8 +129,8 @@ export class DataEncryption {
   }
 
   /**
-   * Reads a key file and returns a function that makes its first key the master key. Rejects with
-   * `config` without changing anything.
+   * Reads a key file and returns a function that installs the file's first key as the master key.
+   * If the file is invalid, rejects with `config` and changes nothing.
    */
   async prepare(keyFile: string): Promise<() => Promise<void>> {
     const [master] =
@@ -141,16 +141,19 @@ export class DataEncryption {
     };
   }
 
-  /** Protects the data keys with the swarm's unlock key, or stops doing so if `key` is empty. */
+  /**
+   * Enables autolock, which protects the data keys with the swarm's unlock key. An empty `key`
+   * disables autolock.
+   */
   async autolock(key: string): Promise<void> {
     this.#unlockKey = key === "" ? undefined : parseMasterKey(key);
     await this.#applyMasterKey();
   }
 
   /**
-   * Enables key rotation and background re-encryption until the result is disposed. Both are
-   * deferred until the agent has started, but a new directory is encrypted immediately, before its
-   * first write. Rejects with `config` while the directory is locked.
+   * Enables key rotation and background re-encryption until the returned handle is disposed. This
+   * work is deferred until the agent has started, except that a new directory is encrypted before
+   * its first write. Rejects with `config` if the directory has not been unlocked.
    */
   async own({ isNew = false }: { readonly isNew?: boolean } = {}): Promise<AsyncDisposable> {
     if (this.locked)
@@ -253,7 +256,10 @@ export class DataEncryption {
     return done;
   }
 
-  /** Persists the data keys. With a master key, the newest data key becomes the current one. */
+  /**
+   * Persists the data keys. If a master key is set, the newest data key is used for subsequent
+   * writes.
+   */
   async #store(plain: ReadonlyMap<number, Buffer>, by: Protection): Promise<void> {
     const { holder, master, complete } = by;
     const { folder } = this.#options;
@@ -308,8 +314,8 @@ export class DataEncryption {
     // the log has not been loaded yet
     else if ((await platform.files.list(join(folder, "raft", "log"))).length > 0) return;
     const done = this.#queue.then(async () => {
-      // Compare by identity, not key number: plaintext is always 0, even if another key was used in
-      // between.
+      // Detect a key change by object identity. Comparing key numbers would miss a switch from
+      // plaintext (number 0) to a key and back.
       if (signal.aborted || this.#stored !== initialKeys) return;
       const key = this.#plain?.get(current);
       await this.#store(new Map(key === undefined ? [] : [[current, key]]), {
@@ -340,9 +346,9 @@ function isSameKey(a: MasterKey | undefined, b: MasterKey | undefined): boolean 
 }
 
 /**
- * Throws `corrupt` if a data directory has no `encryption.json` but holds encrypted data. The flag
- * in `format.json` is not sufficient evidence, because a crash can occur between the updates of the
- * two files.
+ * Throws `corrupt` if a data directory holds encrypted data but has no `encryption.json`. The check
+ * inspects the data itself, because a crash can leave the `encrypted` flag in `format.json` out of
+ * sync with `encryption.json`.
  */
 async function checkNothingEncrypted(files: Files, dataDir: string): Promise<void> {
   const encrypted = await findEncryptedFile(files, dataDir);
@@ -363,7 +369,8 @@ async function findEncryptedFile(files: Files, dataDir: string): Promise<string 
     )
       return name;
   }
-  // Opening LevelDB would rewrite its files. They are not compressed, so records appear verbatim.
+  // Search LevelDB's files directly, because opening the database would rewrite them. The files are
+  // not compressed, so records appear verbatim.
   for (const name of await files.list(join(dataDir, "raft", "log"))) {
     const content = /\.(?:log|ldb|sst)$/.test(name)
       ? await files.read(join(dataDir, "raft", "log", name))

@@ -30,7 +30,10 @@ const RECORD_HEADER_BYTES = 30;
 export const FILE_HEADER_BYTES = 24;
 export const FILE_BLOCK_BYTES = 64 * 1024;
 export const STORED_BLOCK_BYTES = FILE_BLOCK_BYTES + TAG_BYTES;
-/** Size of the derived key cache. The log has one salt for each process start that wrote to it. */
+/**
+ * Maximum number of cached derived keys. Reading the log requires one derived key for each process
+ * run that wrote to the log.
+ */
 const MAX_DERIVED_KEYS = 256;
 
 /** Returns the number of the key that encrypted the bytes, or 0 for plaintext. */
@@ -46,7 +49,10 @@ export function readKeyNumber(bytes: Uint8Array): number {
   return isEncrypted ? start.readUInt32BE(4) : 0;
 }
 
-/** Searches for the start of an encrypted record: its marker and the high bytes of a key number. */
+/**
+ * Returns whether the bytes contain the start of an encrypted record, which is the record marker
+ * followed by the two zero high bytes of a key number.
+ */
 export function containsEncryptedRecord(bytes: Buffer): boolean {
   return bytes.includes(Buffer.concat([RECORD_MAGIC, Buffer.alloc(2)]));
 }

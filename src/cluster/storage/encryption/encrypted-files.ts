@@ -21,7 +21,10 @@ import {
 } from "./layout.ts";
 
 const SNAPSHOTS = "raft/snapshots";
-/** Raises the data format to 3, the first in which every file may be encrypted. */
+/**
+ * The setting that selects data format 3. This is the first format in which any file may be
+ * encrypted.
+ */
 const ALL_FILES_FORMAT = { logVersion: 2 };
 
 export interface EncryptedFilesOptions {
@@ -50,7 +53,8 @@ export class EncryptedFiles implements Files {
   readonly #logger: Logger;
   readonly #open = new Set<OpenFile>();
   /**
-   * Serializes writes with re-encryption. Snapshots have their own queue because they take long.
+   * Queues that keep file writes from overlapping with re-encryption. Snapshots have a separate
+   * queue because they are slow to process.
    */
   readonly #queues = { snapshots: Promise.resolve(), others: Promise.resolve() };
   /**

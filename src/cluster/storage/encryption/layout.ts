@@ -9,14 +9,14 @@ import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
  * directory is encrypted.
  */
 const NEVER_ENCRYPTED: readonly RegExp[] = [
-  // Needed before the keys are available.
+  // The agent needs these files before the encryption keys are available.
   /^(?:format\.json|encryption\.json|node-id|overlay\.json)(?:\.tmp)?$/,
   /^lock(?:\.|$)/,
   // The Raft log encrypts each record itself, and `raft/synced` holds only a sequence number.
   /^raft\/(?:log(?:\/|$)|synced$)/,
-  // Written or read by the operator.
+  // The operator reads or writes these files directly.
   /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
-  // Names and addresses of members, appended line by line.
+  // Serf snapshots hold only member names and addresses, and are appended to line by line.
   /^serf\/[^/]+\.snapshot(?:\.|$)/,
   // Process IDs and output of tasks. Tasks outlive the agent and write these files directly.
   /^tasks(?:\/|$)/,

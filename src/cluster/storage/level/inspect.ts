@@ -24,8 +24,8 @@ export interface LevelDbStatus {
 }
 
 /**
- * Maximum plausible gap between batch sequence numbers. It exceeds the number of operations in any
- * batch.
+ * Maximum plausible gap between the sequence numbers of two batches. No batch has this many
+ * operations.
  */
 const MAX_SEQUENCE_STEP = 1 << 24;
 
@@ -139,8 +139,8 @@ async function inspectLogs(
 }
 
 /**
- * Throws if a later batch follows the damaged record. A batch starts only after the previous one is
- * synced, so the damage cannot be a torn write.
+ * Throws if another batch follows the damaged record. Each batch is written only after the previous
+ * batch is synced, so damage before the last batch cannot be a torn write.
  */
 function rejectMidLogCorruption(
   path: string,

@@ -1,12 +1,14 @@
 /**
  * The type of a configuration value. The types mirror Consul's because its error messages name
- * them. \n`opaque` is any value, kept as written. `object` allows only known keys, which are
- * supplied lazily because a service can contain a service. `map` allows any keys, with values of a
- * single type.
+ * them.
+ *
+ * `opaque` is any value, kept as written. `object` allows only known keys, which are supplied
+ * lazily because a service can contain a service. `map` allows any keys, with values of a single
+ * type.
  */
 export type SettingKind =
   | { readonly kind: "string" | "bool" | "int" | "uint" | "uint32" | "uint64" | "float" | "opaque" }
-  /** A key that is accepted only while it is empty. */
+  /** An unsupported setting. The key is accepted only if its value is empty. */
   | { readonly kind: "unsupported" }
   | { readonly kind: "list"; readonly of: SettingKind }
   | { readonly kind: "map"; readonly of: SettingKind }

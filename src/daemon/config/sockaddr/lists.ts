@@ -14,8 +14,8 @@ export type InterfaceAddressList = readonly NetInterface[];
 type Predicate = (entry: NetInterface) => boolean;
 
 /**
- * Returns the addresses of the interface with the default route or, if it is unknown, all
- * non-loopback addresses.
+ * Returns the addresses of the interface that has the default route. If that interface is unknown,
+ * returns all non-loopback addresses.
  */
 export function getDefaultRouteAddresses(all: InterfaceAddressList): InterfaceAddressList {
   const routed = all.filter((entry) => entry.defaultRoute);

@@ -118,7 +118,10 @@ export const ACL_TOKEN_SETTINGS = {
   ),
 };
 
-/** A legacy setting. Keys that were only renamed are listed under `formerly` above. */
+/**
+ * A legacy setting that needs its own definition. Legacy keys that were only renamed are declared
+ * with the `formerly` option of the current setting.
+ */
 export const ACL_DATACENTER_SETTING = stringSetting(
   "acl_datacenter",
   "Legacy setting that enables ACLs and names the primary datacenter.",

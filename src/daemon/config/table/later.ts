@@ -90,7 +90,9 @@ export const HTTP_CONNECTION_SETTINGS = {
 const IGNORED = { effect: "none", later: true } as const;
 const ENTERPRISE = { effect: "enterprise", later: true } as const;
 
-/** Defines settings without effect, from a space-separated list of keys. */
+/**
+ * Defines settings that are accepted but ignored. `keys` is a space-separated list of their keys.
+ */
 function ignore(
   define: (key: string, about: string, options: typeof IGNORED) => SettingEntry,
   keys: string,
@@ -101,7 +103,10 @@ function ignore(
     .map((key) => define(key, "", IGNORED));
 }
 
-/** Settings for features that Kvorum does not have, or that it always or never uses. */
+/**
+ * Ignored settings. Each one controls a feature that Kvorum either lacks or does not allow to be
+ * turned on or off.
+ */
 export const LATER_IGNORED_SETTINGS: readonly SettingEntry[] = [
   ...ignore(
     stringSetting,
@@ -150,6 +155,7 @@ export const LATER_IGNORED_SETTINGS: readonly SettingEntry[] = [
     flag: "read-replica",
     ...ENTERPRISE,
   }),
-  // `later-rules.ts` refuses the values of these that would restrict access.
+  // These settings are ignored, but `later-rules.ts` rejects any value that is meant to restrict
+  // access.
   ...ignore(stringSetting, "partition default_intention_policy"),
 ];

@@ -46,8 +46,8 @@ export class AgentAccess implements AgentAclService, HostAccess {
   readonly #cache = new Map<string, CachedToken>();
   readonly #master: Authorizer;
   /**
-   * Authorizer for the agent's own token while it cannot be resolved. Local containers stay
-   * accessible without a cluster, unless the host policy is enabled.
+   * The fallback authorizer, used when the agent's own token cannot be resolved. It allows access
+   * to local containers without a cluster, unless the host policy is enabled.
    */
   readonly #ownTokenFallback: Authorizer;
 
@@ -111,8 +111,9 @@ export class AgentAccess implements AgentAclService, HostAccess {
   ): Promise<void> {
     const authz =
       requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
-    // A worker's own token has only a node identity, but any user who controls its Docker Engine
-    // must be able to run `docker swarm leave`.
+    // Allow a request without a token to manage this node if it has `host` write access. The
+    // worker's own token has only a node identity, but any user who controls the worker's Docker
+    // Engine must be able to run `docker swarm leave`.
     const managesNode =
       (requestToken === "" && authz.allowsGlobal("host", "write")) ||
       authz.allows("agent", this.#options.nodeName, "write");

@@ -160,7 +160,8 @@ class SwarmPeerGuard implements PeerGuard {
     const { nodes, tasks } = this.#options.state.swarm.view();
     const node = nodes.get(nodeId);
     if (node === undefined && allowsUnknown) return;
-    // This server may not have applied the admission yet; the caller retries on another one.
+    // This server may not have applied the node's admission yet. Return `unavailable` so that the
+    // caller retries on another server.
     if (node === undefined)
       throw new KvorumError("unavailable", `Node ${nodeId} is not known to this server`);
     if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId)

@@ -11,11 +11,11 @@ import {
  * The authorization rule that a server applies when a worker calls an RPC method. ACLs also apply.
  */
 export type PeerRule =
-  /** No requirement, because applications on every node use the method. */
+  /** Any worker may call the method, because applications on every node use it. */
   | { readonly kind: "open" }
   /**
-   * In a restricted swarm, the call is allowed only if ACLs deny by default, so that its token is
-   * checked.
+   * In a restricted swarm, the call is allowed only if the default ACL policy is deny, which
+   * ensures that the request's token is checked.
    */
   | { readonly kind: "admin" }
   /** A restricted swarm always rejects the call, because the method checks no token. */
@@ -39,8 +39,8 @@ const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
   allowsUnknown: false,
 });
 /**
- * The rule for methods that return an empty result for an unknown node, which tells the node that
- * it was removed.
+ * Like `ownNode`, but also allows an unknown node ID. Methods with this rule return an empty result
+ * for an unknown node, which is how a node learns that it was removed.
  */
 const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
   kind: "node",
@@ -137,7 +137,8 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
 
   "Stream.Open": adminPeerRule,
   "Stream.Accept": ownNode,
-  // The key to the stream's end authorizes these calls.
+  // These calls need no peer rule, because they are authorized by the key that identifies the
+  // caller's end of the stream.
   "Stream.Send": open,
   "Stream.Receive": open,
   "Stream.KeepAlive": open,

@@ -18,9 +18,9 @@ export function aclsDenyByDefault({ access }: Pick<RuntimeConfig, "access">): bo
 }
 
 /**
- * Queries the leader for whether the cluster is restricted. A server's own state is not enough to
- * allow a request, because it is empty or stale after a start. Resolves with `undefined` if no
- * leader responds.
+ * Asks the leader whether the cluster is restricted. A server must not allow a request based on its
+ * local state alone, because that state is empty or stale after startup. Resolves with `undefined`
+ * if no leader responds.
  */
 export async function fetchIsClusterRestricted(backend: Backend): Promise<boolean | undefined> {
   try {

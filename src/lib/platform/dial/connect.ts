@@ -94,7 +94,8 @@ export function connectToAny(
       second ??= connectSequentially(others, port, racing).then(won);
       return second;
     };
-    // A failure only matters if the preferred family also fails.
+    // Ignore a failure of the fallback address family here. It matters only if the preferred family
+    // also fails.
     const timer = new Timer(
       CONNECT_FALLBACK_DELAY_MS,
       () => void tryOthers().catch(() => undefined),

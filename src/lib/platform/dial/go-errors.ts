@@ -16,7 +16,8 @@ const SYSCALL_MESSAGES: Readonly<Record<string, string>> = {
 export const UNKNOWN_CA_MESSAGE = "x509: certificate signed by unknown authority";
 const TLS_MESSAGES: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_CA_MESSAGE,
-  CERT_SIGNATURE_FAILURE: UNKNOWN_CA_MESSAGE, // Signed by a different CA with the same name.
+  // The issuer has a trusted CA's name but a different key.
+  CERT_SIGNATURE_FAILURE: UNKNOWN_CA_MESSAGE,
   SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_CA_MESSAGE,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_CA_MESSAGE,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_CA_MESSAGE,

@@ -17,7 +17,7 @@ export async function upgradeToTls(
 ): Promise<TLSSocket> {
   const name = identity?.serverName || host;
   const { localAddress, localPort, remoteAddress, remotePort } = tcp;
-  // A closed socket no longer reports its endpoints.
+  // Save the endpoints now, because a closed socket no longer reports them.
   const endpoints = { localAddress, localPort, remoteAddress, remotePort };
   let tcpError: unknown;
   tcp.once("error", (error) => {
@@ -29,7 +29,7 @@ export async function upgradeToTls(
       socket: tcp,
       host: name,
       ...(isIP(name) === 0 ? { servername: name } : {}),
-      rejectUnauthorized: false, // Verified by `checkPeerCertificate` below.
+      rejectUnauthorized: false, // `checkPeerCertificate` verifies the peer below.
       ALPNProtocols: [...protocols],
       secureContext,
     });

@@ -56,8 +56,8 @@ export class LineFormatter {
     const all = [...tags, ...values.map(([name, value]) => `${name}:${value}`)];
     const frame = {
       plain: sanitizeName(`${prefix}.${series.name}${end}`),
-      // DogStatsD tags the host itself. A host name in the metric name would create one metric per
-      // host.
+      // Omit the host name for DogStatsD, which adds its own host tag. Including the host name
+      // would create a separate metric for each host.
       gauge: sanitizeName(
         hostName === undefined || labels === "tags"
           ? `${prefix}.${series.name}${end}`

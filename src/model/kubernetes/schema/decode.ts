@@ -11,23 +11,26 @@ export interface DecodedObject {
   readonly unknownFields: readonly string[];
 }
 
-/** Numbers and flags for which zero means "not set". Elsewhere, as in `replicas`, it is a value. */
+/**
+ * Numeric and boolean fields in which 0 or false means "not set". In all other fields, such as
+ * `replicas`, zero is a meaningful value.
+ */
 const ZERO_IS_UNSET: ReadonlySet<string> = new Set(
   `failureThreshold generation globalDefault healthCheckNodePort hostIPC hostNetwork hostPID
   hostPort initialDelaySeconds minReadySeconds nodePort number observedGeneration paused
   periodSeconds publishNotReadyAddresses readOnly stdin stdinOnce successThreshold targetPort
   timeoutSeconds tty unschedulable`.split(/\s+/),
 );
-/** Optional strings for which the empty string differs from no value. */
+/** Optional string fields in which an empty string has a different meaning than an absent value. */
 const EMPTY_IS_SET: ReadonlySet<string> = new Set(["storageClassName"]);
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[+-]\d\d:\d\d)$/;
 const GO_JSON_TYPES: Readonly<Record<string, string>> = { boolean: "bool" };
 
 /**
- * Checks a value against its schema and returns it in canonical form: without nulls, empty
- * collections and unset values, and with the schema's defaults. With `partial`, only nulls are
- * dropped and nothing is added, as an apply configuration requires. Throws `StatusError` with code
- * 400 for a value of the wrong type.
+ * Validates a value against its schema and returns its canonical form. This drops nulls, empty
+ * collections and unset values, and adds the schema's defaults. If `partial` is set, as for a
+ * server-side apply configuration, only nulls are dropped and no defaults are added. Throws
+ * `StatusError` with code 400 if a value has the wrong type.
  */
 export function decodeObject(input: unknown, type: StructType, partial = false): DecodedObject {
   const decoder = new Decoder(type.name, partial);
@@ -165,7 +168,10 @@ function isUnset(key: string, { type }: Field, value: unknown): boolean {
   return (value === 0 || value === false) && ZERO_IS_UNSET.has(key);
 }
 
-/** Optional fields list their zero value as a default, but are omitted when they have it. */
+/**
+ * Reports whether a field has a default that must be filled in. The schema lists zero values as the
+ * defaults of optional fields, but those fields are omitted when they are zero.
+ */
 function hasDefault(field: Field): boolean {
   return field.default !== undefined && (field.required || Boolean(field.default));
 }

@@ -2,7 +2,9 @@ import { decodeObject } from "./decode.ts";
 import { asFields, asList, type Fields, getPath, isFields, omitFields } from "./fields.ts";
 import { getChildType, type StructType, type ValueType } from "./table.ts";
 
-/** Returns a struct with its defaults. Nested structs receive theirs afterward. */
+/**
+ * Fills in the defaults of one struct. The defaults of nested structs are applied in a later step.
+ */
 type Defaulter = (value: Fields) => Fields;
 
 const withDefaults =
@@ -13,7 +15,10 @@ const withFileMode = withDefaults({ defaultMode: 0o644 });
 const withTcp = withDefaults({ protocol: "TCP" });
 const RBAC_GROUP = "rbac.authorization.k8s.io";
 
-/** The defaults of Kubernetes 1.34 that its schemas do not list, by struct name. */
+/**
+ * Maps struct names to functions that apply the Kubernetes 1.34 defaults that are missing from the
+ * OpenAPI schemas.
+ */
 const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
   Object.entries<Defaulter>({
     Pod: defaultPod,
@@ -108,7 +113,8 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
  */
 export function normalizeObject(input: unknown, type: StructType): Fields {
   const defaulted = applyDefaults(decodeObject(input, type).value, type);
-  // A default can add a struct, which in turn has defaults in the schema and in the table.
+  // Apply defaults a second time, because a default can add a struct that has defaults of its own,
+  // in the schema or in `DEFAULTERS`.
   return asFields(applyDefaults(decodeObject(defaulted, type).value, type));
 }
 
@@ -140,7 +146,7 @@ function defaultPodSpec(spec: Fields): Fields {
   };
 }
 
-/** Sets the defaults that a pod has, but a pod template does not. */
+/** Sets the defaults that apply to pods but not to pod templates. */
 function defaultPod(pod: Fields): Fields {
   const spec = asFields(pod["spec"]);
   const lists = ["containers", "initContainers"]
@@ -166,7 +172,7 @@ function withLabels(object: Fields, labels: unknown): Fields {
   return { ...object, metadata: { ...asFields(object["metadata"]), labels } };
 }
 
-/** Gives a workload without labels those of its pod template. */
+/** Copies the pod template's labels to the workload if the workload has no labels. */
 function inheritTemplateLabels(object: Fields): Fields {
   const labels = getPath(object, "spec.template.metadata.labels");
   const hasLabels = getPath(object, "metadata.labels") !== undefined;

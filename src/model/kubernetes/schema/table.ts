@@ -64,9 +64,15 @@ export interface MapType {
 export interface ListType {
   readonly kind: "list";
   readonly item: ValueType;
-  /** The fields that identify an item in an apply: none for a set, `undefined` if it is atomic. */
+  /**
+   * The fields that identify a list item in server-side apply. Empty if the list is a set, and
+   * `undefined` if the list is atomic.
+   */
   readonly applyKeys: readonly string[] | undefined;
-  /** The same for a strategic merge patch. */
+  /**
+   * The fields that identify a list item in a strategic merge patch, in the same format as
+   * `applyKeys`.
+   */
   readonly patchKeys: readonly string[] | undefined;
 }
 
@@ -74,7 +80,10 @@ export interface Field {
   readonly type: ValueType;
   readonly required: boolean;
   readonly default: unknown;
-  /** A path of field numbers, because JSON flattens some nested messages. */
+  /**
+   * The protobuf field numbers that lead to this field. There can be several, because some messages
+   * that are nested in protobuf are inlined in JSON.
+   */
   readonly protobuf: readonly number[];
 }
 

@@ -45,7 +45,7 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
       .filter(({ kind }) => kinds.includes(kind))
       .map((removal) => attributeErrors(removal, () => removeObject(tx, removal, owner)));
 
-  // Services are removed first to free their ports, and the objects that they use last.
+  // Remove services first, to free their ports. Remove the objects that services use last.
   const objects = [
     ...removeAll("route", "service"),
     ...applyAll("network", request.networks, applyNetwork),

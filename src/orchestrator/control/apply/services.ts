@@ -25,7 +25,7 @@ export function applyService(tx: Transaction, input: ServiceSpec, stored?: Servi
   const spec = stored === undefined ? resolved : inheritState(resolved, stored.spec);
   const warnings = validateService(tx, spec, stored);
   if (stored !== undefined && hasSameMode(stored.spec, spec)) {
-    // Decoding gives the stored spec the same defaults as the new one.
+    // Decode the stored spec before comparing, so that both specs have the same defaults.
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
     if (!isUnchanged)
       reviseService(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
@@ -55,7 +55,10 @@ export function checkAppliedServices(tx: Transaction, objects: readonly AppliedO
   }
 }
 
-/** Keeps the parts of a stored spec that a declarative file cannot know. */
+/**
+ * Copies the `ForceUpdate` counter and registry credentials from the stored spec, because a
+ * declarative file does not contain them.
+ */
 function inheritState(spec: ServiceSpec, stored: ServiceSpec): ServiceSpec {
   const ForceUpdate = Math.max(spec.TaskTemplate.ForceUpdate, stored.TaskTemplate.ForceUpdate);
   return inheritCredentials(

@@ -85,7 +85,10 @@ export function newNetwork(
   };
 }
 
-/** Returns the address settings that Docker stores: auxiliary addresses are left to the engine. */
+/**
+ * Returns the IPAM settings in the form that Docker stores. Drops auxiliary addresses, which Docker
+ * Engine handles.
+ */
 function normalizeIpam({ Driver, Options = {}, Config }: NetworkIpam): NetworkIpam {
   return {
     Driver,

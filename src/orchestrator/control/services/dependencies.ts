@@ -117,8 +117,9 @@ export function checkDataReferences(view: SwarmView, spec: ServiceSpec): void {
 }
 
 /**
- * Checks that an object with entries exists and has the same owner as its user. Even an optional
- * reference needs its object, because another owner could otherwise create it later.
+ * Checks that the referenced secret or config exists, has entries, and has the same owner as the
+ * spec that refers to it. The object must exist even for an optional reference, because a different
+ * owner could otherwise create it later.
  */
 export function checkEntryReference(
   view: SwarmView,

@@ -40,7 +40,10 @@ export function checkLabels(
   });
 }
 
-/** Checks the schedule if the label is part of it. The model has no cron parser of its own. */
+/**
+ * Validates the job's schedule if `label` is the schedule or time zone label. The check is done
+ * here because the model layer has no cron parser.
+ */
 function findScheduleError(label: string, labels: Labels): string | undefined {
   if (label !== SERVICE_OPTION_LABELS.schedule && label !== SERVICE_OPTION_LABELS.timeZone)
     return undefined;

@@ -37,7 +37,8 @@ export function translatePlacement({
   return {
     ...(selectors.some((selector) => selector.length > 0) && { NodeSelectors: selectors }),
     ...(affinities.length > 0 && { Affinities: affinities }),
-    // A pod that names its node bypasses the scheduler in Kubernetes, and with it a cordon.
+    // In Kubernetes, a pod that sets `nodeName` bypasses the scheduler, so it can run on a cordoned
+    // node.
     ...(nodeName && { AllowPaused: true }),
   };
 }

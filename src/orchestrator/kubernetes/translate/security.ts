@@ -9,7 +9,8 @@ export function translateSecurity(
   const context: SecurityContext = { ...pod, ...container.securityContext };
   const { runAsUser, runAsGroup, capabilities } = context;
   const groups = [...(pod.supplementalGroups ?? [])];
-  // Docker cannot set a primary group while keeping the image's user.
+  // Add the group as a supplementary group, because Docker cannot set the primary group without
+  // also overriding the image's user.
   if (runAsUser === undefined && runAsGroup !== undefined) groups.push(runAsGroup);
   const privileges = translatePrivileges(context);
   return {

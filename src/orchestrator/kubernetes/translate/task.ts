@@ -150,7 +150,10 @@ function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpe
   };
 }
 
-/** Returns the larger of the running containers' sum and the largest init container. */
+/**
+ * Returns the sum over the containers that run together, or the amount of the largest init
+ * container if that is greater.
+ */
 function sumRequests({ containers, initContainers = [] }: PodSpec): Resources {
   const getRequests = ({ resources }: Container): Resources =>
     toResources({ ...resources?.limits, ...resources?.requests });

@@ -13,7 +13,9 @@ import {
 } from "../volumes.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 
-/** Explains tasks that wait for the node that holds their slot's volumes. */
+/**
+ * Generates explanations for tasks that are waiting for the node on which their volumes are stored.
+ */
 export class VolumeBindingExplainer {
   readonly #view: SwarmView;
   readonly #now: number;

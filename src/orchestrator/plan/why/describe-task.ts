@@ -63,7 +63,10 @@ function describeEnded({ status, reason }: TaskRow, name: string): string {
   return `${outcome}${where}${code}${error === "" ? "" : `: ${error}`}${last}`;
 }
 
-/** Causes to prepend to a stop message that does not state the cause itself. */
+/**
+ * Descriptions of why a task was stopped. They are prepended to stop messages that do not include
+ * the cause.
+ */
 const CAUSES: Readonly<Partial<Record<TaskReasonBy, string>>> = {
   update: "the service is updated",
   rollback: "the service is rolled back",

@@ -23,7 +23,8 @@ interface UnmetRequirement {
 }
 
 /**
- * Suggests changes that would make a task schedulable, on the nodes that fail the fewest filters.
+ * Suggests changes that would make a task schedulable. Considers only the nodes that fail the
+ * fewest filters.
  */
 export function suggestSchedulingFixes(
   task: TaskRow,
@@ -47,8 +48,8 @@ export function suggestSchedulingFixes(
     (a, b) => a.filters.length - b.filters.length || b.hosts.length - a.hosts.length,
   );
   if (nearest === undefined) return ["Add a node: the cluster has none that could run it"];
-  // If some nodes fail only one filter, each such group is an alternative. Otherwise all fixes must
-  // apply to the same node.
+  // If some nodes fail only one filter, fixing any one of those groups is enough. Otherwise the
+  // user must apply all fixes to the same node.
   const alternatives =
     nearest.filters.length === 1
       ? [...groups.values()].filter(({ filters }) => filters.length === 1)

@@ -6,7 +6,7 @@ import { groupBySlot } from "../service-tasks.ts";
 import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";
 
-/** Lists what holds a service back, other than the lack of a suitable node. */
+/** Lists the reasons why a service cannot make progress, other than the lack of a suitable node. */
 export function listServiceObstacles(
   view: SwarmView,
   service: ServiceRow,
@@ -30,7 +30,7 @@ export function listServiceObstacles(
   ].filter((text) => typeof text === "string");
 }
 
-/** Returns how to free a slot whose identity is held by a task on a node that is down. */
+/** Suggests how to unblock a slot with a stable identity whose previous task is on a down node. */
 export function suggestIdentityFix(view: SwarmView, task: TaskRow): readonly string[] {
   const node = view.nodes.get(task.nodeId);
   if (node?.status.state !== "down" || !isPlaced(task) || hasEnded(task)) return [];

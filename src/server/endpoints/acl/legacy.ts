@@ -12,8 +12,8 @@ import { allocateTokenIds } from "./tokens.ts";
 import { rejectAclRequest, writeAclRow } from "./write.ts";
 
 /**
- * Creates or updates a legacy (before Consul 1.4) token, whose ID is its secret and which embeds
- * its own rules.
+ * Creates or updates a legacy token from before Consul 1.4. Such a token uses its secret as its ID
+ * and contains its own rules.
  */
 export async function writeLegacyToken(
   context: ServerContext,

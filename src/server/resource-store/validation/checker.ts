@@ -59,7 +59,7 @@ export class FieldChecker {
     this.#add("FieldValueNotSupported", `Unsupported value: ${show(value)}`, detail);
   }
 
-  /** Reports a value that is already in `seen`, and adds it. */
+  /** Records a duplicate error if the value is already in `seen`, and adds the value to `seen`. */
   unique(value: unknown, seen: Set<unknown>): void {
     if (value !== undefined && seen.has(value))
       this.#add("FieldValueDuplicate", `Duplicate value: ${show(value)}`);

@@ -32,7 +32,7 @@ const NAME_RULES: Partial<Record<Kind, TextRule>> = {
   Service: serviceName,
   StatefulSet: dnsLabel,
 };
-/** Fields that the schemas list as required, although Kubernetes accepts them when empty. */
+/** Fields that the schemas list as required, but that Kubernetes allows to be empty. */
 const MAY_BE_EMPTY: ReadonlySet<string> = new Set(["endpoints", "serviceName", "value"]);
 
 /** Checks the required fields and enumerations of the schema, except in the status. */
@@ -56,7 +56,8 @@ export function validateMetadata(
   check: FieldChecker,
 ): void {
   if (!metadata.name) check.at("name").required("name or generateName is required");
-  // Controllers may have chosen a name that a user could not.
+  // Validate the name only on creation. A controller may have created the object with a name that
+  // users are not allowed to choose.
   else if (before === undefined)
     check.at("name").matches(metadata.name, NAME_RULES[kind] ?? dnsSubdomain);
   validateTemplateMeta(metadata, check);

@@ -16,7 +16,10 @@ import {
   validateStatefulSet,
 } from "./workloads.ts";
 
-/** Checks an object that has its defaults, but may lack required fields without a default. */
+/**
+ * Validates an object whose defaults have been applied. Required fields that have no default may
+ * still be missing.
+ */
 type Validator<T> = (object: T, before: T | undefined, check: FieldChecker) => void;
 
 const withImmutable =

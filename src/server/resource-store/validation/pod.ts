@@ -38,7 +38,8 @@ const PREFERRED_TERMS = "preferredDuringSchedulingIgnoredDuringExecution";
 
 export function validatePod(pod: Pod, before: Pod | undefined, check: FieldChecker): void {
   validateSecurityAnnotations(pod.metadata, check.at("metadata"));
-  // The spec of a pod that a controller has created need not pass validation to be relabeled.
+  // Skip validation if the spec is unchanged, so that users can relabel a controller-created pod
+  // even if its spec would fail validation.
   if (before !== undefined && deepEqual(pod.spec, before.spec)) return;
   validatePodSpec(pod.spec, check.at("spec"));
   if (before !== undefined && !deepEqual(getImmutablePart(pod.spec), getImmutablePart(before.spec)))

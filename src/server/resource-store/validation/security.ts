@@ -1,4 +1,5 @@
-// A security setting is either enforced or refused, never ignored.
+// Validation rejects any security setting that Kvorum cannot enforce, so that no such setting is
+// silently ignored.
 import type {
   CommonSecurityContext,
   PodSpec,
@@ -58,7 +59,7 @@ function validateCommonSecurity(context: CommonSecurityContext, check: FieldChec
   check.at("runAsGroup").between(context.runAsGroup, 0, MAX_ID);
   for (const name of ["seccompProfile", "appArmorProfile"] as const)
     if (context[name]?.type === "Localhost") check.at(`${name}.type`).forbidden(UNENFORCEABLE);
-  // Many charts send an empty `seLinuxOptions`.
+  // Accept an empty `seLinuxOptions`, because many Helm charts send one.
   if (Object.keys(context.seLinuxOptions ?? {}).length > 0)
     check.at("seLinuxOptions").forbidden(UNENFORCEABLE);
   if (getPath(context, "windowsOptions.hostProcess") === true)

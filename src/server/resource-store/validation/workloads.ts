@@ -31,7 +31,10 @@ const MUTABLE_STATEFUL_SET_FIELDS = [
   "persistentVolumeClaimRetentionPolicy",
   "minReadySeconds",
 ];
-/** Leaves room for the suffix of a job's name, which must fit into a label value. */
+/**
+ * Maximum length of a CronJob's name. Its Jobs add a suffix to the name, and the result must fit in
+ * a label value.
+ */
 const MAX_CRON_JOB_NAME_LENGTH = 52;
 
 export function validateReplicationController(
@@ -165,7 +168,7 @@ function validateController(
       .forbidden("is supported only for jobs and pods");
 }
 
-/** Checks that none of a spec's own numbers is negative. */
+/** Checks that no top-level numeric field of the spec is negative. */
 function validateCounts(spec: object, check: FieldChecker): void {
   for (const [name, value] of Object.entries(spec))
     if (typeof value === "number") check.at(name).atLeast(value, 0);

@@ -4,8 +4,8 @@ import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { listGroupRows, type ObjectTrees } from "./trees.ts";
 
 /**
- * Returns the IDs of the nodes whose assignments include a mutable row: a volume that is bound to
- * the node, or a secret or config that one of its tasks refers to by name.
+ * Returns the IDs of the nodes whose assignments include this row. A volume affects the node to
+ * which it is bound. A secret or config affects the nodes whose tasks refer to it by name.
  */
 export function listDependentNodeIds(
   { rows, groups }: ObjectTrees,

@@ -19,7 +19,7 @@ export class ResourceHistory {
   /** The index of the newest evicted change, by kind. */
   readonly #evicted = new Map<string, number>();
 
-  /** Marks the state at `index` as the oldest one from which a watch can resume. */
+  /** Records that watches can resume only from `index` or later. */
   startAt(index: number): void {
     this.#start = index;
   }

@@ -15,7 +15,7 @@ export const RESOURCE_TABLE: ObjectTable<ResourceRow> = {
   topics: (before, after) => [TOPIC.resources((after ?? before)?.object.kind ?? "")],
 };
 
-/** Returns the cluster IP and the node ports that no other service may have. */
+/** Returns a service's cluster IP and node ports, which must be unique across all services. */
 function listAllocations({ spec: { clusterIP = "None", ports = [] } }: Service): readonly string[] {
   const nodePorts = ports.flatMap(({ nodePort }) => nodePort?.toString() ?? []);
   return clusterIP === "None" ? nodePorts : [clusterIP, ...nodePorts];

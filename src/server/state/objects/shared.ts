@@ -3,7 +3,7 @@ import { shareEqualValues } from "../../../lib/util/share-equal.ts";
 
 /**
  * Large fields that the tasks of a service have in common. Their values are never numbers, so a
- * number can serve as a reference.
+ * packed batch can replace a value with its numeric index.
  */
 const SHARED_FIELDS = ["spec", "serviceLabels", "ports"] as const;
 

@@ -102,7 +102,8 @@ export class ObjectTrees implements SnapshotTable {
     const { unique, groups } = getObjectTable(table);
     for (const name of unique?.(row) ?? []) {
       const key = joinKey(table, name);
-      // In a batch another row may have taken the name already.
+      // Delete the name only if it still maps to this row, because another row in the same batch
+      // may already have taken it.
       if (!retained.names.includes(name) && this.names.get(key) === row.id) this.names.delete(key);
     }
     for (const [group, of] of groups?.(row) ?? []) {

@@ -131,7 +131,8 @@ function notifyDependentNodes(tx: WriteTx, table: ObjectTableName, row: Row | un
   for (const nodeId of listDependentNodeIds(objects, table, row)) {
     const topic = TOPIC.assignments(nodeId);
     if (tx.changedTopic(topic)) indexes.rows.set(topic, tx.index);
-    // A delta describes only task changes, so the node must compare all of its rows.
+    // Clear the node's task history to force a full sync, because a delta can describe only task
+    // changes.
     objects.history.forget(nodeId);
   }
 }

@@ -12,7 +12,10 @@ export type NodeMetaFilter = Readonly<Record<string, string>>;
 
 export interface ServiceQuery {
   readonly service: string;
-  /** If true, selects the service's Connect-capable instances (proxies and native ones) instead. */
+  /**
+   * If true, selects the Connect-capable instances for the service (proxies and Connect-native
+   * instances) instead of its regular instances.
+   */
   readonly connect: boolean;
   /** Selects only instances that have all of these tags, compared case-insensitively. */
   readonly tags: readonly string[];
@@ -76,8 +79,9 @@ export class CatalogReader {
   }
 
   /**
-   * Returns a service's instances, ordered by node and ID. As in Consul, Connect queries also
-   * report the index of the requested service, so changes to its proxies do not advance the index.
+   * Returns a service's instances, ordered by node and ID. As in Consul, a Connect query reports
+   * the index of the requested service itself, so changes to the service's proxies do not advance
+   * the index.
    */
   serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly ServiceWithNode[]> {
     const { tables } = this.#source;

@@ -13,8 +13,8 @@ import { endSessionsOfCheck } from "./sessions.ts";
 import type { Tables } from "./tables.ts";
 
 /**
- * The statuses that have their own index. Arbitrary other statuses do not, to keep the index table
- * bounded.
+ * The check statuses that have their own blocking query index. Custom statuses get no index, so
+ * that the index table stays bounded.
  */
 const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical"]);
 const stateIndexName = (status: string): string => `checks.${status}`;
@@ -59,7 +59,8 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   if (modified && service === undefined) bumpNodeServiceIndexes(tx, input.node, "checks");
   if (check.status === "critical") endSessionsOfCheck(tx, input.node, input.checkId);
   if (!modified) {
-    // Consul rewrites an unchanged check, which advances the table's index but wakes no watchers.
+    // Advance the table's index without waking watchers. This matches Consul, which rewrites a
+    // check even if it is unchanged.
     tx.bump("checks");
     return;
   }

@@ -51,8 +51,8 @@ export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"
 export type ServiceNameFields = Pick<ServiceInstance, "service" | "connect" | "kind" | "proxy">;
 
 /**
- * Returns the service that an instance serves over Connect: its own if native, or the destination
- * if it is a proxy.
+ * Returns the name of the service that an instance serves over Connect. This is the instance's own
+ * service if it is Connect-native, or the destination service if it is a proxy.
  */
 export function getConnectServiceName(instance: ServiceNameFields): string | undefined {
   if (instance.kind === "connect-proxy") {

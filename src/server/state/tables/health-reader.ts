@@ -78,7 +78,7 @@ export class HealthReader {
     );
   }
 
-  /** Returns a service's instances with their nodes and the checks of both. */
+  /** Returns a service's instances, each with its node, its service checks and its node checks. */
   serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
     const instances = listServiceInstances(this.#source, query, watch);
@@ -127,7 +127,7 @@ function listChecksByStatus({ checks }: Tables, state: string): readonly Check[]
     : checks.by.trouble.valuesUnder(compoundKeyPrefix(state));
 }
 
-/** Returns the checks of the instance's node, followed by its own. */
+/** Returns the checks of the instance's node, followed by the instance's service checks. */
 export function listInstanceChecks(
   tables: Tables,
   { node, id }: ServiceInstance,

@@ -18,10 +18,10 @@ const EVERYTHING: AclFilteredKeyRange = {
 };
 
 /**
- * Reads KV entries. A key's index is its modify index, and a prefix's index is that of the latest
- * write or deletion under it. A missing key uses the table's index, so its creation always advances
- * the index. As in Consul, a missing key is watched through the longest prefix that it shares with
- * its neighbors, so any write under that prefix wakes its watchers.
+ * Reads KV entries. The index of a key is its modify index. The index of a prefix is the index of
+ * the latest write or deletion under it. A missing key uses the table's index, so creating the key
+ * always advances the index. As in Consul, a watch on a missing key covers the longest prefix that
+ * the key shares with existing keys, so any write under that prefix wakes the watcher.
  */
 export class KvReader {
   readonly #source: ReadSource;

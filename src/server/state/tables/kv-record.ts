@@ -36,8 +36,8 @@ export function decodeKv(body: Uint8Array): KvEntry {
 }
 
 /**
- * Reads an integer as a V8 small integer if it fits. A single double here would make V8 box the
- * indexes of every entry.
+ * Reads an integer and returns it as a V8 small integer (Smi) if it fits. If even one entry stored
+ * an index as a double, V8 would box that field in every entry.
  */
 function readInteger(row: Buffer, at: number): number {
   const number = integer(row.readDoubleBE(at), "kv index");

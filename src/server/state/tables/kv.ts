@@ -62,8 +62,8 @@ export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
 }
 
 /**
- * Returns true if the write's condition fails, so that it would change nothing and return false. A
- * write that would be rejected with an error does not count.
+ * Returns true if the write's condition fails, in which case applying the write would change
+ * nothing and return false. Returns false for a write that would be rejected with an error.
  */
 export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): boolean {
   switch (write.verb) {

@@ -4,7 +4,10 @@ import type { TableName, Tables } from "./tables.ts";
 
 /** Name of the index that records the most recent removal of any node. */
 const EXTINCTION = "node_last_extinction";
-/** The parts of a node that have their own index: its row and services, or its checks. */
+/**
+ * The parts of a node that have separate blocking query indexes. One index covers the node's row
+ * and services, and another covers its checks.
+ */
 type Part = "node" | "node-checks";
 
 /** Advances the blocking query index of a node's registration or of its checks. */
@@ -40,8 +43,9 @@ export function getNodeIndex(
 }
 
 /**
- * Returns the index of a node's checks, falling back to the last removal of any node. It is capped
- * at the checks table's index, which Consul reports instead.
+ * Returns the index of a node's checks. If the node has no such index, uses the index of the last
+ * removal of any node. The result is capped at the checks table's index, which is the value that
+ * Consul reports.
  */
 export function getNodeChecksIndex(tables: Tables, node: string): number {
   const { rows: indexes } = tables.indexes;

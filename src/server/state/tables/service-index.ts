@@ -78,7 +78,7 @@ export function getServiceIndex(
   return extinct ?? tables.indexes.rows.get(indexName(service)) ?? tables.indexOf(...wholeCatalog);
 }
 
-/** Like `getServiceIndex`, but ignores check changes, which advance the index in Consul. */
+/** Like `getServiceIndex`, but check changes do not advance the index. In Consul, they do. */
 export function getServiceInstancesIndex(
   tables: Tables,
   service: string,

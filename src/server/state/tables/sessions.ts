@@ -99,7 +99,8 @@ export function endSession(tx: WriteTx, id: string): void {
     if (delayNs > 0) tx.emit({ kind: "lock-freed", key, delayNs });
   }
   for (const query of tables.queries.by.session.valuesUnder(compoundKeyPrefix(session.id))) {
-    // Before log version 2, a query is deleted only if its session ID matches case-sensitively.
+    // Before log version 2, a prepared query was deleted only if its session ID matched exactly,
+    // including case. Keep that behavior for older logs.
     if (tx.recordedVersion >= 2 || query.session === session.id) deleteQuery(tx, query.id);
   }
 }

@@ -62,7 +62,10 @@ const NOTHING = { tasks: [], secrets: [], configs: [], networks: [] } as const;
 export class SwarmReader {
   readonly #source: ReadSource & { readonly lastIndex: number };
 
-  /** Caches each network's members, along with the index at which they were computed. */
+  /**
+   * Caches the members of each network, together with the state index at which the member list was
+   * computed.
+   */
   readonly #memberCache = new Map<
     string,
     {
@@ -102,7 +105,10 @@ export class SwarmReader {
     };
   }
 
-  /** Watches these tables without reading them, for callers that diff views. */
+  /**
+   * Adds a watch on these tables without reading any rows. This is for callers that detect changes
+   * by comparing views.
+   */
   watch(watch: WatchSet, ...tables: readonly SwarmTable[]): void {
     watchTopics(this.#source, watch, ...tables.map(TOPIC.objects));
   }
@@ -127,9 +133,10 @@ export class SwarmReader {
   }
 
   /**
-   * Returns a node's assignments. The index advances when they change, not when the node reports
-   * status. If `since` is positive, returns only later changes. If `held` is set, the node accepts
-   * a delta and already has those secrets, configs and networks.
+   * Returns a node's assignments. The index advances when the assignments change, but not when the
+   * node reports status. If `since` is positive, returns only the changes after that index. If
+   * `held` is set, the node accepts a delta, and `held` lists the secrets, configs and networks
+   * that it already has.
    */
   assignments(
     nodeId: string,
@@ -219,8 +226,8 @@ export class SwarmReader {
   }
 
   /**
-   * Returns a network's members. Cached per change, because every node on the network requests the
-   * same data.
+   * Returns a network's members. The result is cached until the network changes, because every node
+   * on the network requests the same data.
    */
   #getNetworkMembers(network: NetworkRow): NodeNetworks["networks"][number]["members"] {
     const { tables } = this.#source;
@@ -231,8 +238,8 @@ export class SwarmReader {
       listGroupRows(taskTables(tables.objects), "tasks", "network", network.id),
       network,
     );
-    // Clear the cache once it has more entries than there are networks, to drop those of deleted
-    // networks.
+    // Clear the cache when it has more entries than there are networks. This drops the entries of
+    // deleted networks.
     if (this.#memberCache.size > tables.objects.rows.networks.valuesUnder("").length)
       this.#memberCache.clear();
     this.#memberCache.set(network.id, { tables, index, members });
@@ -269,8 +276,9 @@ function addressesByNode(
 }
 
 /**
- * Returns the secrets, configs and networks that the tasks use. Omits `held` secrets and configs,
- * since a node does not receive a delta after a change to one of them.
+ * Returns the secrets, configs and networks that the tasks use. Omits the secrets and configs in
+ * `held`. The node's copies of those are current, because any change to one of them forces a full
+ * response instead of a delta.
  */
 function rowsUsedBy(
   objects: Tables["objects"],
@@ -284,7 +292,8 @@ function rowsUsedBy(
     const ids = new Set(used[table]);
     for (const { Kind, Name } of used.named.values()) {
       const id = Kind === kind ? objects.findId(table, Name.toLowerCase()) : undefined;
-      // A Swarm secret has no entries, and must stay unreadable by name.
+      // Resolve a name only to an object that has entries. Swarm secrets have none, and must not be
+      // readable by name.
       if (id !== undefined && rows[table].get(id)?.spec.Entries !== undefined) ids.add(id);
     }
     return [...ids].flatMap((id) => (held.includes(id) ? [] : (rows[table].get(id) ?? [])));

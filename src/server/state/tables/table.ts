@@ -6,7 +6,8 @@ import type { ChunkWriter } from "../snapshot-writer.ts";
 /** The interface through which snapshots and restores access a table. */
 export interface SnapshotTable {
   /**
-   * The table's record type in snapshots. Never reuse one; a new table takes the next free number.
+   * The table's record type number in snapshots. Numbers must never be reused, so a new table takes
+   * the next free number.
    */
   readonly record: number;
   readonly trees: readonly CowTree<unknown>[];
@@ -33,7 +34,7 @@ export interface TableDefinition<Row, By extends string = never> {
   readonly key: (row: Row) => string;
   /** The secondary indexes. Each function returns a row's keys in that index. */
   readonly by?: { readonly [B in By]: (row: Row) => readonly string[] };
-  /** Returns the weight that `maxUnder` aggregates. */
+  /** Returns a row's weight. `maxUnder` returns the highest weight under a key prefix. */
   readonly weigh?: (row: Row) => number;
 }
 

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import type { Route } from "../../../../src/api/consul/route.ts";
 import type { MethodName } from "../../../../src/model/index.ts";
 
-// The expected class of every route and RPC method, for the sample request of each. The tables are
-// independent of the product's rules, so a new route or method fails until it is listed here.
+// Lists the expected access class of every route and RPC method when it is called with its sample
+// request. These tables are independent of the product's rules, so the tests fail for a new route
+// or method until it is added here.
 
 const ROUTES = {
   open: `

@@ -28,8 +28,8 @@ import { buildSampleRequest, OPEN_ROUTES, OTHER_DENIALS } from "./http-samples.t
 import { buildRpcSample, OPEN_METHODS } from "./rpc-samples.ts";
 
 /**
- * These tests iterate over the product's own route and method tables, so a new entry fails until it
- * rejects unauthorized callers or is listed as open.
+ * These tests iterate over the product's own route and method tables. A new route or method must
+ * either reject unauthorized callers or be listed as public.
  */
 describe("a server under default deny", { timeout: 120_000 }, () => {
   const scope = new Scope();

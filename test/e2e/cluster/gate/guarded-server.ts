@@ -32,8 +32,8 @@ export interface GuardedServer extends AsyncDisposable {
 }
 
 /**
- * Starts a server under default deny with one object of each kind, all named `web`. The agent token
- * has full access, which exposes any route that falls back to it.
+ * Starts a server with a default-deny policy and one object of each kind, all named `web`. The
+ * agent token has full access, so the tests detect any route that wrongly falls back to that token.
  */
 export async function startGuardedServer(): Promise<GuardedServer> {
   const folder = createTempDirectory("gate");

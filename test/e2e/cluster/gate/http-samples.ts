@@ -15,13 +15,14 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
   "GET /v1/openapi.json",
   "OPTIONS /v1/query/*query",
   "* /v1/query/*query",
-  "POST /v1/internal/acl/authorize", // returns the caller's own permissions
-  // constant responses: there is no service mesh
+  "POST /v1/internal/acl/authorize", // This route returns only the caller's own permissions.
+  // These routes return constant responses, because Kvorum has no service mesh.
   ...meshRoutes.map(({ method, path }) => `${method} ${path}`),
 ]);
 
 /**
- * Denials and filtered responses that are neither a 403 nor an empty list, mostly to match Consul.
+ * Expected denials and filtered responses that differ from the usual 403 or empty list. Most of
+ * them exist to match Consul.
  */
 export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[] = [
   [/\/operator\/keyring$/, /^500 .*denied/],

@@ -28,7 +28,10 @@ import { buildSampleRequest } from "./http-samples.ts";
 import { buildRpcSample } from "./rpc-samples.ts";
 
 const NOBODY = 65_534;
-/** Relays connections from a port, which it prints, to the endpoint in its argument. */
+/**
+ * A script that listens on a free port, prints the port, and relays connections to the endpoint
+ * passed as its argument.
+ */
 const RELAY = `const net = require("net");
 const server = net.createServer((client) => {
   const upstream = net.connect(JSON.parse(process.argv[1]));
@@ -65,7 +68,10 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   const readMembership = ({ dataDir }: Machine): Membership =>
     JSON.parse(readFileSync(join(dataDir, "swarm.json"), "utf8"));
 
-  /** Returns an endpoint whose requests reach the target from an unprivileged user. */
+  /**
+   * Starts a relay to the target that runs as an unprivileged user, and returns the relay's
+   * endpoint.
+   */
   async function asNobody(
     t: TestContext,
     { host, port, socketPath: path }: Endpoint,
@@ -212,7 +218,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     removeDirectory(directory);
   });
 
-  it("lets the agent's user administer it on every listener of the manager", async () => {
+  it("can be administered by the agent's OS user through every listener of the manager", async () => {
     for (const endpoint of [http(manager), { socketPath }])
       for (const path of ["/v1/snapshot", "/v1/engine/swarm", "/v1/operator/keyring"])
         assert.match(await send(endpoint, "GET", path), /^200/, path);
@@ -241,7 +247,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     },
   );
 
-  it("denies a web page the privileged routes of both listeners", async () => {
+  it("rejects browser requests to privileged routes on both listeners", async () => {
     const headers = { Host: "site.example:8500", Origin: "http://site.example:8500" };
     await assertRoutes({ ...http(manager), headers }, /^403 .*web pages/, [
       "registration",

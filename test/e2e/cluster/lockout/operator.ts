@@ -8,9 +8,9 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { findUnlockKey, Machine } from "../../../support/machine.ts";
 import { until } from "../../../support/until.ts";
 
-/** Every stored value starts with this, so that it can be found on disk. */
+/** The prefix of every stored value. Tests search the disk for it to detect plaintext. */
 const VALUE_MARKER = "confidential-value";
-/** Frequent snapshots, so that restarts and key changes involve them. */
+/** Take snapshots frequently, so that restarts and key changes also exercise snapshots. */
 const SETTINGS = { engine: "none", raft_snapshot_threshold: 20, raft_trailing_logs: 5 };
 
 export type Role = "manager" | "worker";
@@ -27,7 +27,7 @@ interface Backup {
 export class Operator {
   readonly machines: readonly Machine[];
   readonly roles = new Map<Machine, Role>();
-  /** Empty while autolock is off. */
+  /** The current unlock key, or an empty string while autolock is off. */
   unlockKey = "";
   backup: Backup | undefined;
   readonly #directory: string;
@@ -96,7 +96,8 @@ export class Operator {
     const oldKeys = new Set((await manager.run(["keyring", "-list"])).match(/\S{43}=/g));
     const key = randomBytes(32).toString("base64");
     this.#secrets.push(key);
-    // A member that has just restarted may miss a request. Each of them is idempotent.
+    // Retry each keyring request, because a member that has just restarted may miss it. The
+    // requests are idempotent.
     for (const flag of [
       `-install=${key}`,
       `-use=${key}`,
@@ -105,7 +106,10 @@ export class Operator {
       await until(`keyring ${flag}`, async () => (await manager.try(["keyring", flag])).code === 0);
   }
 
-  /** Turns `data_key_file` on, or puts a new key above the current one. */
+  /**
+   * Rotates the data encryption key, keeping the current key as a secondary key. Enables
+   * `data_key_file` if it is not set yet.
+   */
   async rotateDataKey(machine: Machine): Promise<void> {
     const path = this.#getKeyFilePath(machine);
     const [current = ""] = usesKeyFile(machine) ? readFileSync(path, "utf8").split("\n") : [];
@@ -145,7 +149,8 @@ export class Operator {
   }
 
   /**
-   * Checks that every node works and holds every write, and that its disk opens and hides secrets.
+   * Checks that every node is healthy and has every acknowledged write. Also checks that each data
+   * directory can be opened and, if encrypted, contains no plaintext secrets.
    */
   async checkInvariants(): Promise<void> {
     await this.#checkNodes();
@@ -217,7 +222,7 @@ export class Operator {
       if (isAutolocked || keyFile !== "")
         return assert.deepEqual(member.findPlaintext(this.#secrets), []);
       assert.ok(!existsSync(join(member.dataDir, "encryption.json")));
-      // This also proves that the search can find secrets.
+      // Finding a secret in an unencrypted directory also proves that the plaintext search works.
       assert.ok(member.findPlaintext(this.#secrets).includes("swarm.json"));
     });
   }

@@ -270,7 +270,7 @@ describe("interoperability with a real Consul LAN pool", () => {
 });
 
 describe("interoperability with a real Consul WAN pool", () => {
-  it("admits only servers on both sides", async (t) => {
+  it("admits only servers, whether Kvorum or Consul handles the join", async (t) => {
     const at = await setUp(t, "mixed WAN pools");
     if (at === undefined) return;
     const { net, folder: directory } = at;

@@ -34,7 +34,7 @@ describe("anti-entropy", () => {
     assert.equal(catalog.writes.at(-1), "service:web=passing");
   });
 
-  it("syncs only the latest output-only change, after check_update_interval", async () => {
+  it("syncs only the latest check output after check_update_interval when the status is unchanged", async () => {
     const { agent, catalog, clock } = await startAgent({
       settings: { checkUpdateIntervalMs: 10_000, fullSyncIntervalMs: 1_000_000 },
     });
@@ -130,7 +130,7 @@ describe("anti-entropy", () => {
     assert.deepEqual(catalog.node?.meta, { rack: "2" });
   });
 
-  it("retries while there is no leader and syncs everything once there is one", async () => {
+  it("retries while there is no leader and runs a full sync once a leader is elected", async () => {
     const catalog = new OneNodeCatalog();
     catalog.fault = new KvorumError("no-leader", "No cluster leader");
     const { agent, clock } = await startAgent({ catalog });
@@ -193,7 +193,7 @@ describe("anti-entropy", () => {
     );
   });
 
-  it("retries a rejected write before the next full sync and does not block other writes", async () => {
+  it("retries a rejected write before the next full sync, without blocking other writes", async () => {
     const { agent, catalog, clock } = await startAgent();
     catalog.fault = new KvorumError("permission-denied", "Permission denied");
     await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);

@@ -232,7 +232,7 @@ describe("health checks", () => {
     assert.equal(running, 1, "the next exec has started");
   });
 
-  it("deregisters a service whose check stays critical, after at least one minute", async () => {
+  it("deregisters a service only after its check has been critical for at least one minute", async () => {
     const { agent, clock } = await startAgent();
     const dead = check({ ttlMs: 1_000, deregisterCriticalServiceAfterMs: 1_000 });
     await agent.registerService(service("web", { checks: [dead] }), KEEP_EXISTING_CHECKS);
@@ -353,7 +353,8 @@ describe("alias check of a service on another node", () => {
     it(title, async () => {
       const { agent, catalog, clock } = await startAgent();
       const near = catalog.backend.call;
-      // Mock the catalog for the other node. Queries after the first one block.
+      // Mock the catalog entry of the other node. The first query returns immediately, and later
+      // queries block.
       let asked = 0;
       const meta = { index: 7, lastContactMs: 0, knownLeader: true };
       Object.assign(catalog.backend, {

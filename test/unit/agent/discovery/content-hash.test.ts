@@ -11,7 +11,7 @@ describe("contentHash", () => {
     assert.equal(computeServiceContentHash(FOO), "6b13684bfe179e67");
   });
 
-  it("changes with every client-visible field and ignores the others", () => {
+  it("changes when any client-visible field changes, but not when an internal field changes", () => {
     const proxy = {
       DestinationServiceName: "db",
       Config: { a: 1, b: [true, { c: null }] },

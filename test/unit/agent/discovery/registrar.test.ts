@@ -104,7 +104,7 @@ describe("agent registrations", () => {
     );
   });
 
-  it("uses the last status of duplicate check IDs, unless the check already exists", async () => {
+  it("uses the status of the last definition when check IDs are duplicated, unless the check already exists", async () => {
     const { agent } = await startAgent();
     const several = (...statuses: readonly string[]) =>
       agent.registerService(
@@ -229,7 +229,7 @@ describe("sidecars", () => {
     });
   });
 
-  it("keeps a separately registered service that has a sidecar's name", async () => {
+  it("keeps a separately registered service whose name matches a sidecar's", async () => {
     const { agent } = await startAgent();
     await agent.registerService(service("a", { port: 80 }), KEEP_EXISTING_CHECKS);
     await agent.registerService(service("a-sidecar-proxy", { port: 81 }), KEEP_EXISTING_CHECKS);

@@ -19,7 +19,7 @@ export class RemovalFixture {
   readonly #bench = new StoreHarness();
   readonly #dataDir: string;
   cut = false;
-  /** If true, writes are applied but their responses are lost. */
+  /** If true, the store applies writes but the agent never receives the responses. */
   mute = false;
   /** How far the leader's clock is ahead of the agent's. */
   clockOffsetMs = 0;
@@ -81,7 +81,10 @@ export class RemovalFixture {
     await this.clock.pass(1_000);
   }
 
-  /** Snapshots the catalog and returns a function that restores it through the log. */
+  /**
+   * Takes a snapshot of the catalog and returns a function that restores the snapshot through the
+   * Raft log.
+   */
   takeSnapshot(): () => void {
     const chunks = [...this.#bench.store.snapshot().chunks()];
     return () => {

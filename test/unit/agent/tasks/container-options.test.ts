@@ -119,7 +119,7 @@ describe("variable expansion", () => {
     return expandTaskSpec({ task: row, assigned: { ...NOTHING, configs }, run }, node).spec;
   };
 
-  it("leaves templates and the values of configs as they are", () => {
+  it("does not expand Go templates or values that come from configs", () => {
     const { Env } = expand({
       Expansion: "variables",
       Env: ["A={{.Task.ID}}", "B=old"],

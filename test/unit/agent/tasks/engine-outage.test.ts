@@ -78,7 +78,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
         processes: true,
       });
       await clock.skipUntil("the reason is reported", () => expected.test(reason() ?? ""));
-      // The second task shows that the node keeps following its assignments.
+      // Run two tasks to show that the node keeps processing new assignments.
       for (let count = 0; count < 2; count++) {
         const process = task({ Image: "process", Args: ["true"] });
         servers.assign(process);
@@ -142,7 +142,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     );
   });
 
-  it("reports a task as stopped during the outage only if the task never started", async () => {
+  it("reports a task as stopped during an engine outage only if the task never started", async () => {
     await using engine = await MockEngine.start(directory);
     await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const started = await runContainer();
@@ -163,7 +163,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     );
   });
 
-  it("leaves its cluster without the engine, and removes the containers when the engine recovers", async () => {
+  it("leaves the cluster while the engine is down, and removes the containers when the engine recovers", async () => {
     await using engine = await MockEngine.start(directory);
     await using node = new TestNode(servers, { engine: engine.url, directory, clock });
     await runContainer();

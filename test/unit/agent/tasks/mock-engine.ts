@@ -27,9 +27,11 @@ export class MockEngine implements AsyncDisposable {
   readonly calls: string[] = [];
   /** Holds create and start requests until this many of each kind have arrived. */
   together = 1;
-  /** While set, it accepts connections but sends no responses or events. */
+  /** While true, the engine accepts connections but sends no responses or events. */
   isHung = false;
-  /** While set, it rejects every request except a ping, as an authorization plugin would. */
+  /**
+   * While true, the engine rejects every request except a ping, as an authorization plugin would.
+   */
   isForbidden = false;
   /** Whether the requested image is present. */
   hasImage = true;

@@ -18,7 +18,10 @@ const LINE_END = 10;
 describe("process log files", () => {
   const directory = createTempDirectory("output");
   after(() => removeDirectory(directory));
-  /** The complete output as numbered lines, so offsets in the log match offsets in this buffer. */
+  /**
+   * The complete expected output, as numbered lines. An offset in the log equals the same offset in
+   * this buffer.
+   */
   const all = spawnSync("seq", ["4000000"], { maxBuffer: 64 * MB }).stdout;
   let path = "";
   let count = 0;

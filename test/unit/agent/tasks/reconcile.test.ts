@@ -44,7 +44,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     await until("the task is deregistered", () => node.registered.size === 0);
   });
 
-  it("notices an exit whose event was lost, and stops the container if it is started again", async () => {
+  it("detects a container exit whose event was lost, and stops the container if it is restarted", async () => {
     const clock = new SkippingClock();
     await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const container = await run(servers);
@@ -88,7 +88,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     assert.deepEqual([...engine.containers.keys()], [taskName(assigned), "from-commit"]);
   });
 
-  it("removes the containers of the agent's former node, but not those of another agent", async () => {
+  it("removes containers left over from the agent's previous node ID, but not those of another agent", async () => {
     const [formerId = "", otherId = "", newId = ""] = [1, 2, 3].map(() =>
       randomBytes(13).toString("hex").slice(1),
     );

@@ -34,7 +34,7 @@ function createGuard(stored?: string) {
 }
 
 describe("starting a container with a bound subpath", () => {
-  it("pauses the containers that can replace the subpath, and delays other starts", async () => {
+  it("pauses containers that could replace the subpath, and delays the start of other containers", async () => {
     const { calls, guard } = createGuard();
     await Promise.allSettled([
       guard.run(SUBPATHS, async () => {
@@ -53,7 +53,7 @@ describe("starting a container with a bound subpath", () => {
     ]);
   });
 
-  it("resumes the containers that a crashed agent left paused, once", async () => {
+  it("unpauses each container exactly once after an agent crashed while it was paused", async () => {
     const { calls, guard } = createGuard("writer");
     await guard.recover();
     await guard.recover();

@@ -7,7 +7,7 @@ import type { LogLine } from "../../../../src/model/index.ts";
 
 const logOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
 
-it("splits an endless line from a terminal, and keeps its text and timestamp", async () => {
+it("splits an unterminated line of terminal output without losing its text or timestamp", async () => {
   const chunk = "a b ".repeat(16_384);
   const chunks = ["2024-01-01T00:00:00Z ", ...Array.from({ length: 50 }, () => chunk), "\n"].map(
     (text) => Buffer.from(text),

@@ -6,7 +6,10 @@ import { applyRequestSchema } from "../../../../src/model/index.ts";
 import { RESTRICTING_KEYS, SPECIFICATION_KEYS } from "./specification-keys.ts";
 import { readCompose, readStack } from "./support.ts";
 
-/** A project in which every sample has something to refer to. */
+/**
+ * Creates a project that defines every service, network, volume, secret and config that the samples
+ * refer to.
+ */
 function createDocument(): Record<string, unknown> {
   return {
     services: {
@@ -49,7 +52,7 @@ function describeEffect({ project, services, networks, secrets, configs }: Workl
   const request = Object.fromEntries(
     lists.map(([kind, all]) => [kind, all.map(({ spec }) => spec)]),
   );
-  // The schema rejects any field that the leader would drop.
+  // Validate the request, because the schema rejects any field that the leader would silently drop.
   applyRequestSchema(JSON.parse(JSON.stringify(request)), "request");
   const local = services.map((each) => [
     formatBuildFlags(project, each),
@@ -64,7 +67,7 @@ for (const read of [readCompose, readStack])
     const load = (document: object) =>
       read({ "compose.yaml": JSON.stringify(document), ...FILES }, { V: "v" });
 
-    it("are applied, named in a warning or refused, and restrictions are never ignored", async () => {
+    it("are each applied, reported in a warning or rejected, and security restrictions are never ignored", async () => {
       const problems: string[] = [];
       const baselines = new Map<string, string>();
       for (const [path, sample, context = {}] of SPECIFICATION_KEYS) {

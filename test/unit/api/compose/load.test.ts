@@ -81,7 +81,7 @@ describe("variables", () => {
       assert.equal(getContainer(await read(file)).Args?.[0], "d");
     });
 
-  it("prefer the environment to .env, and are named when unset", async () => {
+  it("take their value from the environment before .env, and cause a warning when unset", async () => {
     const files = {
       "compose.yaml": app("command: [$A, $B, $constructor]"),
       ".env": "A=file\nB=file",
@@ -91,7 +91,7 @@ describe("variables", () => {
     assert.match(getWarnings(workload), /compose.yaml:4: .* constructor is not set/);
   });
 
-  it("are not taken from .env by a stack, which warns about each use", async () => {
+  it("are not read from .env for a stack, and each such variable causes a warning", async () => {
     const workload = await readStack({
       "compose.yaml": app('environment: { PW: "${PW:-demo}" }'),
       ".env": "PW=x",
@@ -103,7 +103,7 @@ describe("variables", () => {
     );
   });
 
-  it("are taken from .env by a stack that is invalid without them", async () => {
+  it("are read from .env for a stack only if the stack would otherwise be invalid", async () => {
     const workload = await readStack({
       "compose.yaml": 'services: { app: { image: "a:$TAG" } }',
       ".env": "TAG=2",
@@ -125,7 +125,7 @@ describe("env files", () => {
     "a.env": 'A="x y"\nB=v # note\nC=${B}/x\nD=plain\n',
   };
 
-  it("have quotes, comments and variables in compose", async () => {
+  it("support quotes, comments and variables in a Compose project", async () => {
     const more = `export E='$B'\nF: "two\nlines\\t\\$B"\n`;
     const workload = await readCompose({ ...files, "a.env": files["a.env"] + more });
     assert.deepEqual(getContainer(workload).Env, [
@@ -138,7 +138,7 @@ describe("env files", () => {
     ]);
   });
 
-  it("are literal in a stack, which warns about each line that compose reads differently", async () => {
+  it("are read literally for a stack, with a warning for each line that Compose would read differently", async () => {
     const workload = await readStack(files);
     assert.deepEqual(getContainer(workload).Env, ['A="x y"', "B=v # note", "C=${B}/x", "D=plain"]);
     assert.deepEqual(
@@ -147,7 +147,7 @@ describe("env files", () => {
     );
   });
 
-  it("are reported with their line if invalid, and where they are named if missing", async () => {
+  it("report the line of a syntax error, or the line that references a missing file", async () => {
     assert.equal(
       await getErrors(readCompose({ ...files, "a.env": '\nA="open' })),
       'a.env:2: the value has no closing "',
@@ -178,7 +178,7 @@ describe("merging", () => {
       ]);
     });
 
-  it("replaces a published port in a stack, with a warning that compose keeps both", async () => {
+  it("replaces a published port when merging a stack, and warns that Compose would keep both ports", async () => {
     const files = override('ports: ["5432:1"]');
     const stack = await readStack(files);
     assert.deepEqual(listPorts(stack), ["* 5432:1"]);
@@ -199,12 +199,12 @@ describe("merging", () => {
     assert.deepEqual([db.Image, db.Mounts?.[0]?.Source], ["db:7", `${DIRECTORY}/db/b`]);
   });
 
-  it("resolves an alias to the nearest earlier anchor of its name", async () => {
+  it("resolves a YAML alias to the closest preceding anchor with the same name", async () => {
     const workload = await readCompose(app("command: [&a one, *a, &a two, *a]"));
     assert.deepEqual(getContainer(workload).Args, ["one", "one", "two", "two"]);
   });
 
-  it("prints a project that reads back the same", async () => {
+  it("prints a project that parses back to the same project", async () => {
     const { project } = await readCompose(
       `${app("ports: ['127.0.0.1:80:80']", "command: [$$A, 'no']", "secrets: [{ source: s, mode: 0440 }]", "mem_limit: 1g", "expose: [80]")}secrets: { s: { external: true } }`,
     );
@@ -230,7 +230,7 @@ describe("short syntax", () => {
 });
 
 describe("errors", () => {
-  it("name every typo with its line and a suggestion", async () => {
+  it("report every misspelled key with its line number and a suggestion", async () => {
     const file = [
       "version: v1",
       "services:",

@@ -24,7 +24,7 @@ describe("translation", () => {
     ["network_mode: host", "stop-first"],
     ["deploy: { update_config: { order: stop-first } }", "stop-first"],
   ] as const)
-    it(`updates ${order} with ${line}`, async () => {
+    it(`uses the ${order} update order for a service with ${line}`, async () => {
       const { UpdateConfig } = getSpec(await readCompose(`${app(line)}volumes: { data: }`));
       assert.equal(UpdateConfig?.Order ?? "stop-first", order);
     });
@@ -43,7 +43,7 @@ describe("translation", () => {
     ]);
   });
 
-  it("turns a bridge with a dotted name into a valid overlay network", async () => {
+  it("converts a bridge network whose name contains a dot into a valid overlay network", async () => {
     const { networks } = await readStack(
       `${app("networks: [a.b]")}networks: { a.b: { driver: bridge } }`,
     );
@@ -53,7 +53,7 @@ describe("translation", () => {
     );
   });
 
-  it("expands templates only in a stack, which warns about the difference", async () => {
+  it("expands templates for a stack but not for a Compose project, and warns about the difference", async () => {
     const file = app("hostname: '{{.Node.Hostname}}'");
     assert.equal(getContainer(await readCompose(file)).Expansion, "none");
     const stack = await readStack(file);
@@ -63,7 +63,7 @@ describe("translation", () => {
 });
 
 describe("planUp", () => {
-  it("gives services that mount the same volume one volume object", async () => {
+  it("creates one shared volume object for services that mount the same volume", async () => {
     const file = `${app("volumes: ['v:/a']")}  b: { image: b, volumes: ['v:/b'] }\nvolumes: { v: }`;
     const { request } = planUp(await readCompose(file), CLUSTER);
     assert.deepEqual(
@@ -85,7 +85,7 @@ describe("planUp", () => {
     assert.match(getWarnings(plan), /shop_v keeps its earlier driver/);
   });
 
-  it("pins a service with an unpushed image or a project directory to the local node", async () => {
+  it("pins a service to the local node if it uses an unpushed image or mounts a project directory", async () => {
     const file = `${app("build: .")}  b: { image: b, volumes: ['./b:/b'] }\n  c: { image: c, volumes: ['/c:/c'] }`;
     const images = new Map([["app", { reference: "idle:1", localId: "sha256:1" }]]);
     const plan = planUp(await readCompose(file), { ...CLUSTER, images });

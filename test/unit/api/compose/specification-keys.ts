@@ -1,7 +1,10 @@
-// Every key of the Compose Specification as of docker compose 5.5, except the obsolete `version`.
-// Keys below one that is ignored or refused as a whole are not listed.
+// Lists every key of the Compose Specification as of docker compose 5.5, except the obsolete
+// `version`. If a whole key is ignored or rejected, its nested keys are omitted.
 
-/** A path, a value that differs from the default, and other values that the key requires. */
+/**
+ * A sample has a key's path, a non-default value for the key, and any other settings that the key
+ * requires.
+ */
 type Sample = readonly [path: string, value: unknown, context?: Readonly<Record<string, unknown>>];
 
 function under(
@@ -12,7 +15,10 @@ function under(
   return Object.entries(values).map(([key, value]) => [`${prefix}.${key}`, value, context ?? {}]);
 }
 
-/** Lists the keys of a list item, which needs the keys of `item` to be valid. */
+/**
+ * Builds samples for the keys of a list item. `item` supplies the required fields that make the
+ * list item valid.
+ */
 function inItem(list: string, item: object, values: Readonly<Record<string, unknown>>): Sample[] {
   return under(`${list}.0`, values, { [list]: [item] });
 }

@@ -13,12 +13,15 @@ import type { ContainerSpec, ServiceSpec } from "../../../../src/model/index.ts"
 export type Files = Readonly<Record<string, string>>;
 export const DIRECTORY = "/srv/shop";
 
-/** Returns a file with one service, `app`. The first of the lines is line 4. */
+/** Returns a Compose file with one service, `app`. The given lines start at line 4 of the file. */
 export function app(...lines: readonly string[]): string {
   return `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
 }
 
-/** Translates files as docker compose reads them. A string is the contents of compose.yaml. */
+/**
+ * Translates files the way docker compose does. If `files` is a string, it is used as the content
+ * of compose.yaml.
+ */
 export async function readCompose(
   files: Files | string,
   env: Files = {},

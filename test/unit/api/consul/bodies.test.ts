@@ -72,7 +72,7 @@ describe("request bodies", () => {
     backend.restoreSnapshot = async ({ body }) => {
       const chunks = body[Symbol.asyncIterator]();
       await chunks.next();
-      // Throw into the iterator, as a stream that wraps it would on failure.
+      // Call `throw` on the iterator, as a wrapping stream does when it fails.
       await chunks.throw?.(new KvorumError("internal", "not a snapshot"));
     };
     const lines: string[] = [];

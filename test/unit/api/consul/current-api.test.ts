@@ -33,7 +33,7 @@ describe("the API of current Consul", () => {
     assert.match(preview.Rules, /node "n1"/);
   });
 
-  it("lets the read-only policy read, but not write or see secrets", async () => {
+  it("allows the read-only policy to read, but not to write or to view secrets", async () => {
     const { SecretID } = await json("PUT acl/token", {
       Policies: [{ Name: "builtin/global-read-only" }],
       ExpirationTTL: "720h",

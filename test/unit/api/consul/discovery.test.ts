@@ -18,8 +18,8 @@ after(async () => {
 type CacheDirectives = Parameters<AgentReadCache["get"]>[2];
 
 /**
- * Starts a server whose cache always has a 3.5 s old entry and records the cache directives it
- * receives.
+ * Starts a server with a fake cache. The cache always returns an entry that is 3.5 s old, and
+ * records the cache directives that it receives.
  */
 async function start(script: Script = {}) {
   const backend = new ScriptedBackend(script);

@@ -306,7 +306,7 @@ describe("parsePlainRequest", () => {
     ["two spaces in the request line", plain.replace("GET ", "GET  ")],
   ];
   for (const [what, request] of odd) {
-    it(`leaves ${what} to node:http`, () => {
+    it(`falls back to node:http for ${what}`, () => {
       assert.equal(parsePlainRequest(Buffer.from(request, "latin1"), undefined), undefined);
     });
   }

@@ -78,7 +78,7 @@ describe("a client that half-closes its connection", { timeout: 120_000 }, () =>
 });
 
 describe("the HTTPS port", () => {
-  it("responds to plain HTTP with a 400 that names the mistake", async () => {
+  it("responds to a plain HTTP request with a 400 that explains the error", async () => {
     await using server = await startBoth(new ScriptedBackend());
     for (const method of ["GET", "PUT", "DELETE", "OPTIONS"]) {
       const { text } = await sendRaw(

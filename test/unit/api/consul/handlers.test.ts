@@ -11,7 +11,7 @@ import {
   stripDateHeader,
 } from "./wire-client.ts";
 
-/** The fast path never serves this request, so it moves the connection to Koa. */
+/** The fast path never serves this request, so sending it hands the connection over to Koa. */
 const LEAVE_FAST_PATH = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n";
 
 const BODIES: Readonly<Record<string, string>> = {

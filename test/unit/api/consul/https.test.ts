@@ -138,7 +138,8 @@ describe("the HTTPS listener", () => {
     const closed = (text: string): Promise<void> =>
       new Promise((done) => {
         const socket = connectPlainly({ host, port: Number(port) }, () => socket.write(text));
-        socket.on("error", () => undefined); // The close event follows.
+        // Ignore the error, because a close event always follows it.
+        socket.on("error", () => undefined);
         socket.on("close", () => done());
         socket.resume();
       });

@@ -22,7 +22,10 @@ import {
 } from "./wire-client.ts";
 
 const ENCODINGS = ["identity", "gzip"] as const;
-/** Far more than the kernel's socket buffers and the backlog hold together. */
+/**
+ * This amount far exceeds the combined capacity of the kernel's socket buffers and the server's
+ * backlog.
+ */
 const MAX_EVENTS = 400;
 
 function randomValue(length = 256 * 1024): ByteString {
@@ -105,8 +108,8 @@ for (const encoding of ENCODINGS) {
         const response = await open(port, path, encoding);
         await untilSteady(reads);
         assert.ok(reads() < MAX_EVENTS, "the server keeps producing for a stalled client");
-        // On a busy machine the server may only have paused, so keep reading more slowly than it
-        // writes.
+        // On a busy machine, the server may have paused without closing the stream. Keep reading,
+        // but more slowly than the server writes.
         let tail = "";
         for await (const chunk of encoding === "gzip" ? response.pipe(createGunzip()) : response) {
           tail = (tail + String(chunk)).slice(-200);
@@ -175,7 +178,7 @@ for (const encoding of ENCODINGS) {
   });
 }
 
-/** Waits until a counter has begun to grow and then stopped, or has reached `MAX_EVENTS`. */
+/** Waits until a counter starts increasing and then stops, or until it reaches `MAX_EVENTS`. */
 async function untilSteady(count: () => number): Promise<void> {
   const samples: number[] = [];
   await until(
@@ -206,7 +209,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     }
   });
 
-  it("pipelined requests stay unread behind a blocking query and are all served once it returns", async () => {
+  it("pipelined requests are not read while a blocking query is pending, and are all served after it returns", async () => {
     const blocked = createGate();
     const { port, backend } = await start({
       "KV.Get": () => blocked.promise.then(() => ({ value: ENTRY, meta: META })),

@@ -67,7 +67,7 @@ describe("startHttp", () => {
       );
   });
 
-  it("treats escaped slashes, dots and unprintable characters as part of a name, and redirects unescaped ones", async () => {
+  it("treats escaped slashes, dots and unprintable characters as part of a name, but redirects unescaped ones", async () => {
     const { port, backend } = await start();
     const names = [
       "/settings/colour",
@@ -322,7 +322,8 @@ describe("agent/monitor", () => {
     log.logger.warn("two");
     assert.match((await received).text, /\[INFO\] {2}agent: one\n[\s\S]*\[WARN\] {2}agent: two\n/);
     while (log.listening > 0) {
-      log.logger.warn("three"); // A half-closed client would still receive this.
+      // Keep logging, because the server only detects the disconnect when a write fails.
+      log.logger.warn("three");
       await new Promise((resolve) => setImmediate(resolve));
     }
   });

@@ -9,12 +9,18 @@ import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { DENY_ALL } from "../../../../src/model/acl/index.ts";
 import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 
-/** Denies everything locally. Requests forwarded to the servers are authorized there. */
+/**
+ * An authorizer that denies every local operation. Forwarded requests are authorized by the
+ * servers.
+ */
 const access: AgentAclService = {
   authorizer: async () => DENY_ALL,
   setToken: async () => assert.fail("an unauthorized client set a token"),
 };
-/** Routes that reveal nothing about the agent, or that the servers authorize. */
+/**
+ * Routes that are exempt because they reveal nothing about the agent or because the servers
+ * authorize them.
+ */
 const OPEN = new Set([
   "GET /v1/agent/journal",
   "GET /v1/agent/connect/ca/roots",

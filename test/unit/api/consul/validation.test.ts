@@ -36,7 +36,7 @@ describe("request validation (matches Consul 1.8.7)", () => {
     ["GET", "status/peers"],
   ] as const;
   for (const [method, path] of endpoints) {
-    it(`${method} ${path} rejects invalid read options that it does not use`, async () => {
+    it(`${method} ${path} rejects invalid read options even though it ignores valid ones`, async () => {
       const send = await start();
 
       assert.deepEqual(await send(method, `${path}?index=abc`), [400, "Invalid index"]);
@@ -121,7 +121,8 @@ describe("compatibility quirks (matches Consul 1.8.7)", () => {
       [404, "ServiceName none Not Found"],
     );
     assert.deepEqual(await send("GET", "agent/health/service/name/none?format=json"), [404, "[]"]);
-    // The ID is echoed in a header, which allows fewer characters than a path.
+    // The server echoes the ID in a response header, and these characters are valid in a path but
+    // not in a header.
     for (const id of ["%ff%fe", "%c3%a9", "%e2%82%ac"])
       assert.equal((await send("GET", `agent/health/service/id/${id}`))[0], 404, id);
   });

@@ -49,7 +49,7 @@ class Keys {
 class StreamClock implements Clock {
   /** Active heartbeat timers. */
   readonly beats = new Set<Disposable>();
-  /** If set, `soon` callbacks are collected here instead of being run. */
+  /** If set, callbacks passed to `soon` are appended to this list and do not run. */
   held: (() => void)[] | undefined;
   readonly now = (): MonotonicMs => realClock.now();
   readonly wall = (): UnixMs => realClock.wall();
@@ -185,7 +185,8 @@ describe("watch streams", () => {
       { platform: { ...testOptions(new ScriptedBackend({})).platform, clock } },
     );
     const onTold = (count: number): void => {
-      // The response head may arrive by itself.
+      // This callback can run with a count of 0 if the response headers arrive before the first
+      // event.
       if (count !== 1 || clock.held !== undefined) return;
       assert.equal(clock.beats.size, 1);
       clock.held = [];

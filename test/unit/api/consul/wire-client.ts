@@ -35,8 +35,8 @@ export function sendRaw(
 }
 
 /**
- * Event-loop ticks to wait for a close after a response. This suffices because both ends are in
- * this process.
+ * The number of event-loop ticks to wait for the connection to close after a response. A few ticks
+ * suffice because the client and server share this process.
  */
 const CLOSE_WAIT_TICKS = 50;
 

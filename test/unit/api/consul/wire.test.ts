@@ -13,8 +13,8 @@ import {
 } from "./wire-client.ts";
 
 /**
- * Event-loop ticks that a write takes: long enough for the pipelined requests behind it to be read
- * first.
+ * The number of event-loop ticks that a write takes. This gives the server time to read the
+ * pipelined requests that follow the write.
  */
 const SLOW_WRITE_TURNS = 50;
 

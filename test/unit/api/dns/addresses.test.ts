@@ -68,7 +68,7 @@ describe("addresses in DNS responses", () => {
     });
   }
 
-  it("fall back to the default address when untagged, and are empty for a service without one", () => {
+  it("fall back to the default address when no tagged address exists, and are empty if the service has no address", () => {
     assert.equal(
       selectNodeAddress(
         { ...NODE, taggedAddresses: undefined },

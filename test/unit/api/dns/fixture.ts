@@ -135,7 +135,7 @@ export const REGISTRATIONS: readonly object[] = [
     Address: "10.0.1.1",
     Service: { ID: "xyz", Service: "xyz", Port: 1, Address: "10.9.8.8" },
   },
-  // oversized only because of the additional section
+  // a service whose response exceeds the size limit only when the additional section is included
   ...[1, 2].map((n) => ({
     Node: "fat",
     Address: "10.0.8.2",

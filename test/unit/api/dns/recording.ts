@@ -16,10 +16,13 @@ import type { Group } from "./tables.ts";
 /** Responses keyed by query text. `null` means no response. */
 export type Answers = Readonly<Record<string, TestDnsResponse | null>>;
 
-/** Timeouts for queries that are expected to be dropped, and for all others. */
+/**
+ * Timeouts for a query that the server is expected to drop, and for a query that expects a
+ * response.
+ */
 const SILENCE_MS = 500;
 const TIMEOUT_MS = 15_000;
-/** Small enough not to overflow the socket buffer. */
+/** This limit is low enough that concurrent queries do not overflow the socket buffer. */
 const CONCURRENCY = 16;
 const PORT = 8600;
 

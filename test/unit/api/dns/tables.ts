@@ -248,7 +248,7 @@ const EDNS = [
 
 /** The encoded question `foo.node.consul A IN`, used in most raw messages. */
 const Q = "03666f6f046e6f646506636f6e73756c0000010001";
-/** A label of 63 bytes. */
+/** A DNS label with the maximum length of 63 bytes. */
 const LONG = `3f${"61".repeat(63)}`;
 const RAW = [
   `0001 0100 0001 0000 0000 0000 ${Q}`,

@@ -27,7 +27,7 @@ function respondAsOldServer(method: string): unknown {
 }
 
 describe("a Docker write on an agent", () => {
-  it("becomes one typed call", async () => {
+  it("is sent to the server as a single typed RPC", async () => {
     assert.deepEqual(await createService({}, () => ({ value: { id: "new", warnings: [] } })), {
       status: 201,
       body: { ID: "new" },
@@ -35,7 +35,7 @@ describe("a Docker write on an agent", () => {
     });
   });
 
-  it("reports a rejection with Docker's status, without falling back", async () => {
+  it("returns a rejection with Docker's status code and does not fall back to Swarm.Request", async () => {
     const error = { code: "not-found", message: "no such object" };
     assert.deepEqual(await createService({}, () => ({ error })), {
       status: 404,

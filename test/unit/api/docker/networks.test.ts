@@ -32,7 +32,8 @@ const ON_ENGINE: Readonly<Record<string, object>> = {
 };
 
 /**
- * Starts a node whose cluster has the networks above and whose engine has those named in `local`.
+ * Starts a node in a cluster that has the networks defined above. The node's engine has only the
+ * networks listed in `local`.
  */
 async function startWithNetworks(local: readonly string[]): Promise<Door> {
   const api = await Door.open((request, response) => {
@@ -53,7 +54,7 @@ async function startWithNetworks(local: readonly string[]): Promise<Door> {
 }
 
 describe("a swarm network", () => {
-  it("includes containers, peers and endpoints if a local container uses it", async () => {
+  it("lists its containers, peers and endpoints when a local container is attached to the network", async () => {
     await using api = await startWithNetworks(["app"]);
     const { Peers, Services } = OVERLAY;
     const [first, second] = Services.web.Tasks;
@@ -134,7 +135,7 @@ describe("a swarm network", () => {
     }
   });
 
-  it("is listed by a worker that uses it, even without a leader", async () => {
+  it("is listed on a worker that is attached to the network, even when there is no leader", async () => {
     await using api = await Door.open((_request, response) => {
       response.writeHead(200, { "Content-Type": "application/json" });
       response.end(JSON.stringify(Object.values(ON_ENGINE)));
@@ -169,7 +170,7 @@ describe("a swarm network", () => {
     );
   });
 
-  it("omits peers and services if no local container uses it", async () => {
+  it("omits peers and services when no local container is attached to the network", async () => {
     await using api = await startWithNetworks([]);
     const { Peers: _p, Services: _s, ...plain } = OVERLAY;
     assert.deepEqual((await api.send("GET", "/v1.41/networks/app")).json, plain);

@@ -22,7 +22,7 @@ export interface TestResponse {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
   readonly text: string;
-  /** `undefined` if the body is not JSON. */
+  /** The parsed body, or `undefined` if the body is not JSON. */
   readonly json: unknown;
 }
 
@@ -38,7 +38,8 @@ export class FakeSwarm implements SwarmNodeApi {
   };
   readonly asked: EngineRequest[] = [];
   /**
-   * Host access by token, or absent if ACLs are disabled. The empty string is the agent's token.
+   * Maps each token to its host access, or is absent if ACLs are disabled. The empty key stands for
+   * the agent's token.
    */
   tokens?: Readonly<Record<string, "deny" | "read" | "write">>;
   /** The token that this instance uses. */

@@ -94,7 +94,7 @@ describe("Kubernetes decoders", () => {
     }
   });
 
-  it("normalize any well-typed object idempotently, so that it can be validated and shown", () => {
+  it("normalize any well-typed object idempotently into a form that can be validated and displayed", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const random = createSeededRandom(seed);
       for (const kind of KIND_NAMES) {

@@ -82,7 +82,7 @@ describe("JSON patch", () => {
 });
 
 describe("server-side apply", () => {
-  it("removes an abandoned struct together with its defaults", () => {
+  it("removes a struct and its defaulted fields when the manager no longer applies it", () => {
     const live = apply(undefined, buildPod({ livenessProbe: { httpGet: { port: 80 } } }), "helm");
     assert.equal(getPath(getContainer(live), "livenessProbe.periodSeconds"), 10);
     assert.equal(getContainer(apply(live, buildPod({}), "helm"))["livenessProbe"], undefined);
@@ -99,7 +99,7 @@ describe("server-side apply", () => {
     assert.deepEqual(getContainer(updated)["ports"], [{ containerPort: 53, protocol: "TCP" }]);
   });
 
-  it("conflicts with a plain update of the same field unless it is forced", () => {
+  it("reports a conflict with a regular update of the same field unless the apply is forced", () => {
     const live = apply(undefined, buildPod({}), "helm");
     const edit = normalizeObject(
       applyStrategicPatch(live, buildPod({ image: "other:1" }), type),
@@ -113,7 +113,7 @@ describe("server-side apply", () => {
     assert.deepEqual(apply(edited, buildPod({}), "helm", true), live);
   });
 
-  it("keeps exactly the items that some manager still applies, and is idempotent", () => {
+  it("keeps only the list items that at least one manager still applies, and is idempotent", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const random = createSeededRandom(seed);
       const applied = new Map<string, readonly string[]>();

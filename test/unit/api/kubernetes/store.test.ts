@@ -36,7 +36,7 @@ describe("Kubernetes API", () => {
       assert.equal((await api.send("GET", "/version", undefined, { authorization })).status, 401);
   });
 
-  it("increments the generation only for a changed spec, and writes nothing for no change", async () => {
+  it("increments the generation only when the spec changes, and skips the write when nothing changes", async () => {
     const path = `${APPS}/deployments/generation`;
     const created = await api.create(`${APPS}/deployments`, buildDeployment("generation"));
     const same = await api.send("PUT", path, buildDeployment("generation"));
@@ -77,7 +77,7 @@ describe("Kubernetes API", () => {
     assert.deepEqual(internal.at("spec.ports"), [{ port: 80, protocol: "TCP", targetPort: 80 }]);
   });
 
-  it("names the invalid field of a pod, and refuses security settings that it cannot enforce", async () => {
+  it("reports the invalid field of a pod, and rejects security settings that cannot be enforced", async () => {
     const cases: readonly (readonly [container: object, field: string])[] = [
       [{ image: "" }, "image"],
       [{ imagePullPolicy: "never" }, "imagePullPolicy"],
@@ -124,7 +124,7 @@ describe("Kubernetes API", () => {
     assert.equal(await create(), 403);
   });
 
-  it("evicts only as many pods as their budget allows", async () => {
+  it("evicts only as many pods as their disruption budget allows", async () => {
     const budgets = "/apis/policy/v1/namespaces/default/poddisruptionbudgets";
     const labels = { app: "db" };
     await api.create(budgets, {

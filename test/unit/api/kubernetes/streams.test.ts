@@ -52,7 +52,7 @@ function buildRequest(name: PodStreamRequest["name"], search: string): PodStream
 }
 
 describe("pod stream requests", () => {
-  it("translates log options and names the pod for the leader to verify", () => {
+  it("translates log options and passes the pod name to the leader for verification", () => {
     const query = "container=app&tailLines=2&sinceSeconds=3&limitBytes=9&follow=true&timestamps=1";
     const options = { stdout: true, stderr: true, tail: 2, sinceMs: 7000, untilMs: 0 };
     assert.deepEqual(parseLogRequest(buildRequest("log", query), 10_000), {

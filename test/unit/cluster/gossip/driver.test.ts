@@ -159,7 +159,7 @@ describe("a pool of Kvorum members", () => {
     assert.equal(gossip.stats()["members"], "1");
   });
 
-  it("reports a name conflict, stops the member that loses it, and frees the name when its owner fails", async () => {
+  it("reports a name conflict, stops the losing member, and frees the name when the winning member fails", async () => {
     const loop = await freeLoopback();
     await using one = await startTestMember({ name: "one", bind: `${loop}.1:8301` });
     await using two = await startTestMember({ name: "two", bind: `${loop}.2:8301` });
@@ -181,7 +181,7 @@ describe("a pool of Kvorum members", () => {
     assert.ok(one.log.some((line) => line.includes("kvorum force-leave two")));
     await until("the duplicate node stops", () => twin.gossip.stopped);
 
-    await two[Symbol.asyncDispose](); // stops without leaving
+    await two[Symbol.asyncDispose](); // This stops the member without a graceful leave.
     await until("two has failed", () => getMemberStatus(one, "two") === "failed", 60_000);
     assert.equal(one.gossip.accusations().length, 0);
     await using replacement = await startTestMember({ name: "two", bind: `${loop}.4:8301` });

@@ -110,7 +110,7 @@ describe("a gossip member under hostile input", () => {
     const real = datagrams.datagrams.map((each) => Buffer.from(each.hex, "hex")).slice(0, 60);
     for (const [at, bytes] of real.entries()) {
       await send(bytes);
-      await send(bytes); // a replay
+      await send(bytes); // Send the datagram again to simulate a replay.
       await send(bytes.subarray(0, at % bytes.length));
       const corrupted = Buffer.from(bytes);
       corrupted[at % bytes.length] = (corrupted[at % bytes.length] ?? 0) ^ (1 << (at % 8));

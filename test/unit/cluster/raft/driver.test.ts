@@ -225,7 +225,7 @@ describe("startRaft, failures", () => {
     assert.deepEqual(world.at(dead).machine.list, ["x", "y"]);
   });
 
-  it("a leader steps down after a failed write, rejects calls with disk and reports it once", async () => {
+  it("a leader steps down after a failed write, rejects calls with a disk error and reports the failure once", async () => {
     const { world, leader, others } = await startThreeServers();
     world.at(leader).disk.gate = () =>
       Promise.reject(new KvorumError("disk", "no space left on device"));
@@ -266,7 +266,7 @@ describe("startRaft, failures", () => {
     await world.clock.run(100);
     world.clock.freeze(5000);
     await world.clock.run(300);
-    // All three stalled, as on a suspended laptop. Leadership is either unchanged or was
+    // All three servers stalled, as on a suspended laptop. Leadership either stayed the same or was
     // transferred once.
     const candidates = others.map(
       (name) => world.at(name).metrics.values.get("raft.state.precandidate") ?? 0,

@@ -154,7 +154,7 @@ export class World {
     const watched = promise.finally(() => {
       done = true;
     });
-    watched.catch(() => {}); // awaited below
+    watched.catch(() => {}); // The caller receives any rejection when the promise is awaited below.
     for (let ms = 0; ms < limitMs; ms += 5) {
       await this.clock.settle();
       if (done) return watched;

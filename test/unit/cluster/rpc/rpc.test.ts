@@ -247,7 +247,7 @@ describe("Rpc", () => {
 
   it("reconnects to a restarted server", async () => {
     await two[Symbol.asyncDispose]();
-    // a dedicated address, so that no other test takes the port
+    // Use a dedicated address, so that no other test takes the port.
     two = await startRpc(scope, 2, `${await freeLoopback()}.1:0`);
     two.serve(createFakeBackend({ "Status.Leader": async () => "first" }));
     assert.equal(await one.call(toTwo(), "Status.Leader", { datacenter: "" }), "first");
@@ -298,7 +298,8 @@ describe("Rpc", () => {
     );
 
     const answer = await one.saveSnapshot(toTwo(), { options: READ });
-    // These round trips on the same connection give the sender time to run ahead.
+    // Make a few round trips on the same connection, which gives the sender time to get ahead of
+    // the reader.
     for (let calls = 0; calls < 100; calls++)
       await one.call(toTwo(), "Status.Leader", { datacenter: "" });
     const ahead = produced;

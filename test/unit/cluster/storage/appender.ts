@@ -1,7 +1,7 @@
 /**
- * A child process for kill tests. Appends batches to the log in the specified directory and prints
- * each acknowledged index. If key files are passed, it also cycles through them and through no
- * encryption.
+ * A child process for kill tests. It appends batches to the log in the specified directory and
+ * prints each acknowledged index. If key files are passed, it keeps switching between each key and
+ * no encryption.
  */
 import { writeSync } from "node:fs";
 import {

@@ -14,8 +14,8 @@ import {
 } from "./fixture.ts";
 
 /**
- * The entries acknowledged before each corruption. Some fill LevelDB tables, and some are only in
- * its write-ahead log.
+ * The entries that are acknowledged before each corruption. Some end up in LevelDB tables, and the
+ * rest are only in LevelDB's write-ahead log.
  */
 const ENTRIES = [...commands(1, 3000, 1, 2000), ...commands(3001, 3100, 2, 300)];
 
@@ -84,7 +84,7 @@ describe("storage after a torn write", () => {
       const path = await newestLog(bench);
       const before = await readFile(path);
       const mark = await readFile(join(bench.folder, "raft", "synced"));
-      // reopening starts a new write-ahead log, which is the one to tear
+      // Reopening the storage starts a new write-ahead log. The test tears that new file.
       await fillMore(bench, command(21, 1, 70_000));
       const newest = await newestLog(bench);
       const log = await readFile(newest);
@@ -113,7 +113,7 @@ describe("storage after a torn write", () => {
       /Cannot use ".*\.log": the last 1 acknowledged batches are missing .*kept in ".*torn-.*\.log".*Keep a copy/;
 
     await assert.rejects(bench.loadStored(), { code: "corrupt", message });
-    // also on a second attempt
+    // A second attempt to open the storage must fail too.
     await assert.rejects(bench.loadStored(), {
       code: "corrupt",
       message: /acknowledged batches are missing/,
@@ -136,7 +136,7 @@ describe("storage after a torn write", () => {
     assert.ok((await readFile(path)).equals(before));
   });
 
-  it("rejects an emptied log directory, which may have held a vote", async () => {
+  it("rejects an emptied log directory, because a persisted vote may have been lost", async () => {
     await using bench = await StorageFixture.create();
     await fill(bench, []);
     await rm(bench.logFolder, { recursive: true });

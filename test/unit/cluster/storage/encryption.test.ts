@@ -244,11 +244,12 @@ describe("encryption of the data directory", () => {
     await server.use("", async ({ stored }) => assert.equal(stored.entries.length, 1));
   });
 
-  it("does not mistake a snapshot that cannot be read for a damaged one", async () => {
+  it("reports a snapshot read error as a disk error and does not delete the snapshot", async () => {
     await using server = await TestDataDir.create();
     const snapshot = join(server.folder, "raft", "snapshots", "1-1-1");
     await server.use("", async () => undefined);
-    // Unlike a permission error, this fails for root too.
+    // Cause a read error by creating a directory in place of the file. A permission error would not
+    // affect root.
     await mkdir(join(snapshot, "meta.json"), { recursive: true });
     await assert.rejects(openLevelDbStorage(server), {
       code: "disk",
@@ -257,7 +258,7 @@ describe("encryption of the data directory", () => {
     assert.deepEqual(await readdir(snapshot), ["meta.json"]);
   });
 
-  it("accepts keygen and swarm unlock keys and never includes a key in errors", async () => {
+  it("accepts keys from keygen as well as swarm unlock keys, and never includes a key in an error", async () => {
     await using server = await TestDataDir.create();
     const secret = randomBytes(32).toString("base64");
     for (const [text, wrong] of [

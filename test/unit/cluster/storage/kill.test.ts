@@ -71,7 +71,7 @@ describe("storage after kill -9", () => {
 });
 
 describe("toggling encryption during re-encryption", () => {
-  it("retains the intermediate key until the log has been re-encrypted again", async () => {
+  it("keeps a briefly enabled key until no log record is encrypted with it", async () => {
     await using bench = await StorageFixture.create();
     const { platform, folder } = bench;
     const keyFile = join(folder, "key");

@@ -105,7 +105,7 @@ describe("a damaged snapshot", () => {
     "meta.json not there": (folder) => truncate(join(folder, "meta.json"), 0),
   };
   for (const [name, damage] of Object.entries(damages)) {
-    it(`falls back to the previous snapshot if the log reaches back to it: ${name}`, async () => {
+    it(`falls back to the previous snapshot if the log has all entries since that snapshot: ${name}`, async () => {
       await using bench = await StorageFixture.create();
       await withTwoSnapshots(bench, 10);
       await damage(join(snapshotsDir(bench), "1-20-2"));

@@ -45,7 +45,7 @@ describe("detection of the advertise address", () => {
     );
   });
 
-  it("keeps the address of the previous run while the host still has it", async () => {
+  it("reuses the address from the previous run if the host still has that address", async () => {
     assert.equal(await detect(withVpn, "10.1.2.3"), "10.1.2.3");
     assert.equal(await detect(ONE_INTERFACE, "10.7.7.7"), "10.1.2.3");
     await assert.rejects(detect(withVpn, "10.7.7.7"), /Multiple private IPv4 addresses/);

@@ -24,14 +24,14 @@ const VALUES: Readonly<Record<KeyType, readonly [empty: SettingValue, set: Setti
 const ALL_KEYS = Object.entries(CONSUL_KEYS).flatMap(([type, keys]) =>
   keys.map((key) => ({ key, values: VALUES[type as KeyType] })),
 );
-/** Switches that request what Kvorum always does. */
+/** Settings that enable behavior that is always on in Kvorum. */
 const ALWAYS_ON = [
   "use_streaming_backend",
   "rpc.enable_streaming",
   "telemetry.retry_failed_connection",
 ];
 
-/** Consul refuses this too. */
+/** This key is invalid when set. Consul rejects it too. */
 const INVALID_IF_SET = "tls.https.verify_server_hostname";
 
 const parse = (key: string, value: SettingValue) =>
@@ -42,7 +42,7 @@ describe("the configuration keys of current Consul", () => {
     for (const { key, values } of ALL_KEYS) assert.doesNotThrow(() => parse(key, values[0]), key);
   });
 
-  it("each reach a setting that has an effect, or are named in a warning or error", async () => {
+  it("either take effect or are reported in a warning or error", async () => {
     for (const { key, values } of ALL_KEYS.filter(
       ({ key }) => ![...ALWAYS_ON, INVALID_IF_SET].includes(key),
     )) {
@@ -58,7 +58,7 @@ describe("the configuration keys of current Consul", () => {
     }
   });
 
-  it("accepts unsupported keys of definitions only when they are empty", () => {
+  it("accepts unsupported keys in service and check definitions only when they are empty", () => {
     for (const key of UNSUPPORTED_DEFINITION_KEYS) {
       assert.doesNotThrow(() => parse(key, ""), key);
       assert.throws(() => parse(key, "x"), { message: new RegExp(`'${key}' is not supported`) });
@@ -89,7 +89,7 @@ describe("the configuration keys of current Consul", () => {
     assert.doesNotMatch(warnings.join(), /hunter2/);
   });
 
-  it("reads a named file in any letter case, and names a skipped file in the error", async () => {
+  it("loads an explicit file regardless of its extension's case, and lists skipped files in the error", async () => {
     const files = { "d/agent.JSON": '{"data_dir": "/d"}' };
     assert.equal((await load({ flags: { "config-file": ["d/agent.JSON"] }, files })).dataDir, "/d");
     await assert.rejects(load({ flags: { "config-file": ["d"] }, files }), {

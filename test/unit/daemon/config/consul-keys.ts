@@ -157,5 +157,8 @@ export const UNSUPPORTED_DEFINITION_KEYS = [
   ...under("service.proxy", "mode transparent_proxy local_service_socket_path"),
 ];
 
-/** The agent flags that Consul added after 1.8.7. A peer test compares the others. */
+/**
+ * The agent flags that Consul added after 1.8.7. Older flags are compared with the real Consul
+ * binary in an end-to-end test.
+ */
 export const LATER_FLAGS = words("auto-reload-config grpc-tls-port read-replica");

@@ -14,7 +14,7 @@ const DEFAULTS = {
   verify_outgoing: true,
 };
 
-/** For each key: a value that differs from the default, and the fields that it changes. */
+/** Maps each key to a non-default value and the configuration fields that this value changes. */
 const OVERRIDES: Record<string, readonly [string | boolean, Partial<RuntimeConfig["tls"]>]> = {
   ca_file: ["own-ca", { caFile: "own-ca" }],
   ca_path: ["own-cas", { caPath: "own-cas", caFile: "" }],
@@ -48,7 +48,7 @@ describe("tls.<interface>", () => {
     });
   }
 
-  it("enables nothing between agents when only https is configured", async () => {
+  it("does not enable TLS between agents when only https is configured", async () => {
     const { tls } = await loadServerConfig({ tls: { https: DEFAULTS } });
     const { tls: unset } = await loadServerConfig({});
     assert.deepEqual({ ...tls, https: unset.https }, unset);
@@ -70,7 +70,7 @@ describe("tls.<interface>", () => {
     assert.deepEqual((await loadServerConfig(DEFAULTS)).tls, tls);
   });
 
-  it("can disable the top-level verify_incoming, unlike verify_incoming_https", async () => {
+  it("can override the top-level verify_incoming with false, which verify_incoming_https cannot", async () => {
     assert.equal(
       (await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https
         .verifyIncoming,

@@ -73,7 +73,7 @@ function summary({ tasks, secrets }: Assignments): readonly string[] {
 }
 
 describe("assignment deltas", () => {
-  it("follows secrets that tasks refer to by name, and volumes that are bound to the node", async () => {
+  it("includes secrets that tasks reference by name and volumes that are bound to the node", async () => {
     const { fixture, read } = createFixture();
     const next = createSeededRandom(11);
     const toVersions = ({ secrets, volumes = [] }: Assignments): readonly string[] =>

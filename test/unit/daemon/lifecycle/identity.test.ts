@@ -46,7 +46,7 @@ describe("swarm certificates", () => {
     );
   }
 
-  it("connects in both directions during a CA rotation, including with agents unaware of it", async () => {
+  it("allows connections in both directions during a CA rotation, even with agents that have not seen the rotation", async () => {
     const next = await createCa("swarm-ca 2", now);
     const issued = await issueIdentity(next, about);
     const certificate = issued.certificate + (await crossSign(authority, next, now));

@@ -189,7 +189,7 @@ describe("service logs", { timeout: 60_000 }, () => {
     assert.deepEqual(await collectTexts(cluster.gather()), ["one 1"]);
   });
 
-  it("reports an unavailable node to a client following the logs before the stream ends", async () => {
+  it("reports an unavailable node immediately to a client that is following the logs", async () => {
     const cluster = new Cluster();
     cluster.node("dead", undefined, "down");
     cluster.task("one", "dead");

@@ -67,7 +67,7 @@ describe("AgentAccess.checkHost", () => {
     await asked;
   });
 
-  it("allows only the agent token when no server is reachable, and no token if the host policy is enabled", async () => {
+  it("allows only the agent token when no server is reachable, and denies even that token if the host policy is enabled", async () => {
     const silent = (): never => {
       throw new KvorumError("unavailable", "No known Consul servers");
     };

@@ -116,7 +116,7 @@ describe("scheduled backups", () => {
     );
   });
 
-  it("encrypts backups so that only the key file opens them", async (t) => {
+  it("encrypts backups so that they can be read only with the key file", async (t) => {
     const { root, directory, create, list } = createFixture(t);
     const key = randomBytes(32);
     await create({ getMasterKey: () => createSecretKey(key) })();

@@ -85,7 +85,7 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
       resolver.setServers([...server.node.dnsAddresses]);
       for (const Token of ["", server.token, "", server.token]) {
         await server.manage("PUT", "agent/token/default", { Token });
-        // Several times, because DNS caches only repeated questions.
+        // Repeat the queries, because the DNS server caches a response only after a repeated query.
         for (let round = 0; round < 3; round++) {
           for (const name of ["web.service.consul", "q.query.consul", "n.node.consul"])
             assert.deepEqual(

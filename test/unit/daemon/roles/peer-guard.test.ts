@@ -57,7 +57,9 @@ function createGuard({ restricted, acls = false, certificates = true }: Setup): 
   return guards[0] as PeerGuard;
 }
 
-/** Every peer claims to be the owner of node `n`; only its certificate differs. */
+/**
+ * Creates a peer that claims to be the owner of node `n`. Peers differ only in their certificates.
+ */
 function createPeer(
   name: string,
   { purpose = "client", issuedAt = REMOVED_AT - 1_000 } = {},

@@ -12,7 +12,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "../../cluster/rpc/helpers.ts";
 
-/** Always returns 0, so servers end up in reverse order of insertion. */
+/** A random source that always returns 0, so servers are listed in reverse order of insertion. */
 const random = { int: () => 0, bytes: (count: number) => new Uint8Array(count) };
 
 describe("ServerList", () => {
@@ -89,7 +89,7 @@ describe("RemoteBackend", () => {
     await assert.rejects(destroy(), { code: "timeout" });
   });
 
-  it("fails over to the next server, even for writes, and keeps using it", async () => {
+  it("fails over to the next server, even for writes, and keeps using that server", async () => {
     const asked: number[] = [];
     servers[0]?.serve(createFakeBackend({ "Session.Destroy": async () => void asked.push(1) }));
     addServers();

@@ -12,7 +12,7 @@ const OPTIONS = { datacenter: "", token: "" };
 function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] = {}) {
   const inner = new ScriptedBackend(script);
   const removed: unknown[] = [];
-  // the only agent method that is called
+  // This is the only agent method that the notifier calls.
   const local = { verifyRemoval: (what: unknown) => removed.push(what) } as unknown as LocalAgent;
   const backend = new CatalogRemovalNotifier(
     inner,

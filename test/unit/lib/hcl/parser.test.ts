@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseHcl } from "../../../../src/lib/hcl/index.ts";
 
-/** Built from two parts so that it does not look like a JavaScript template. */
+/**
+ * The string is concatenated from two parts so that it is not mistaken for a JavaScript template
+ * literal.
+ */
 const TEMPLATE = ["x$", '{f("y")}z'].join("");
 
 describe("parseHcl", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { nextCronTime } from "../../../../src/lib/platform/index.ts";
 
-/** A Friday. */
+/** This date is a Friday. */
 const AFTER = Date.parse("2026-12-25T12:01:00Z");
 
 const NEXT_TIMES: Readonly<Record<string, string | undefined>> = {

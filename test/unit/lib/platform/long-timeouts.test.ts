@@ -46,7 +46,7 @@ describe("a timeout of a month", () => {
     assert.equal(exitCode, 0);
   });
 
-  it("is never passed to Node's built-in timers, which are only called with constant delays", () => {
+  it("is never passed to Node's built-in timers, because all direct timer calls use constant delays", () => {
     const allowed = /^src\/(ui\/|lib\/platform\/(dial\/timer|loop-lag|runtime-metrics)\.ts)/;
     const calls = listProjectFiles()
       .filter((path) => /^src\/.*\.ts$/.test(path) && !allowed.test(path))

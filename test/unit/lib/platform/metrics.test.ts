@@ -48,7 +48,7 @@ describe("metrics", () => {
     applied.add(5);
     clock.set(START + 10_000);
     metrics.rotateInterval();
-    applied.add(100); // Belongs to the current, incomplete interval.
+    applied.add(100); // This sample belongs to the current interval, which is not complete yet.
 
     const { Samples, Counters, Timestamp } = metrics.report();
 

@@ -11,7 +11,7 @@ import {
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 
-/** Generous, because a loaded test machine can stall this long. */
+/** This limit is generous, because a heavily loaded test machine can stall for a long time. */
 const CONNECT_MS = 30_000;
 
 let directory: string;
@@ -53,7 +53,7 @@ describe("random", () => {
       counts.set(value, (counts.get(value) ?? 0) + 1);
     }
     assert.deepEqual([...counts.keys()], [0, 1, 2]);
-    // Eight standard deviations from 3000.
+    // These bounds are eight standard deviations from the expected count of 3000.
     for (const count of counts.values())
       assert.ok(count > 2600 && count < 3400, `${count} of 9000`);
     for (let at = 0; at < 1000; at++) assert.ok(platform.random.int(2 ** 48) < 2 ** 48);

@@ -8,11 +8,11 @@ function stall(ms: number): void {
 }
 
 describe("the output of a program", () => {
-  it("is complete when the event loop stalls between its exit and the read of its pipe", async () => {
+  it("is complete even if the event loop stalls after the program exits and before its pipe is read", async () => {
     const processes = new RealProcesses();
     const common = { timeoutMs: undefined, keepBytes: 100 };
-    // The second program writes and exits while the first one's output is being handled. Node then
-    // reaps both at once, before it has polled the second one's pipe.
+    // The second program writes and exits while the first program's output is being handled. Node
+    // then reaps both programs together, before it has polled the second program's pipe.
     const onOutput = (): undefined => {
       stall(600);
       setImmediate(() => stall(PROCESS_LINGER_MS + 50));
@@ -22,7 +22,8 @@ describe("the output of a program", () => {
       ...common,
       command: ["/bin/sh", "-c", "sleep 0.3; echo second"],
     });
-    await new Promise((resolve) => process.nextTick(resolve)); // Both have been spawned.
+    // Both programs have been spawned by the next tick.
+    await new Promise((resolve) => process.nextTick(resolve));
     stall(100);
     await first;
     assert.equal((await second).output.retained.toString(), "second\n");

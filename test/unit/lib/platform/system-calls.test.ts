@@ -26,7 +26,8 @@ describe("system calls", () => {
       after(() => client.close());
       client.bind(0, destination.includes(":") ? "::1" : "127.0.0.1");
       await once(client, "listening");
-      const { port } = client.address(); // A nearby port is likely to be free on all addresses.
+      // A port close to this ephemeral port is likely to be free on all addresses.
+      const { port } = client.address();
       const senders: string[] = [];
       await using socket = await new RealNetwork().bindDatagrams(
         `${wildcard}:${port > 60_000 ? port - 7 : port + 7}`,
@@ -81,7 +82,8 @@ describe("system calls", () => {
     const [socket] = (await once(server, "connection")) as [
       Socket & { readonly _handle: { readonly fd: number } },
     ];
-    enableTcpKeepAlive(socket); // The first call may only start loading the bindings.
+    // Enable keepalive twice, because the first call may only start loading the native bindings.
+    enableTcpKeepAlive(socket);
     await new Promise((resolve) => setImmediate(resolve));
 
     enableTcpKeepAlive(socket);

@@ -11,7 +11,8 @@ import { until } from "../../../support/until.ts";
 it("lockDataDirectory takes over from a holder that is a zombie process", async (t) => {
   if (process.platform !== "linux") return cannotRun(t, "Linux, for /proc");
   const directory = mkdtempSync(join(tmpdir(), "kvorum-lock-"));
-  const parent = spawn("sh", ["-c", "true & exec sleep 60"]); // sleep never reaps its child.
+  // `sleep` never reaps its child, so the child stays a zombie.
+  const parent = spawn("sh", ["-c", "true & exec sleep 60"]);
   try {
     const zombie = await until("a zombie", () => {
       const child = readFileSync(`/proc/${parent.pid}/task/${parent.pid}/children`, "utf8").trim();

@@ -35,7 +35,7 @@ describe("ByteCollector", () => {
     await assert.rejects(collectBytes(bytes(Number.POSITIVE_INFINITY), 3, tooLarge), /too large/);
   });
 
-  it("is complemented by FrameReader, which limits the number of incomplete RPC messages", () => {
+  it("FrameReader limits the number of incomplete RPC messages", () => {
     const reader = new FrameReader(1024, () => assert.fail("no message is complete"));
     const begin = (id: number): void =>
       reader.push(encodePartFrame({ id, last: false, bytes: Buffer.alloc(0) }));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LinearPattern } from "../../../../src/lib/util/linear-pattern.ts";
 
-// pattern, text
+// Each case is [pattern, text].
 const GROUPS: readonly (readonly [string, string])[] = [
   ["^(.*)-via-(.*?)$", "web-via-us"],
   ["^(.*)-via-(.*?)$", "web-via-"],
@@ -18,7 +18,7 @@ const GROUPS: readonly (readonly [string, string])[] = [
   ["(z)", "q"],
 ];
 
-// pattern, matching texts, non-matching texts
+// Each case is [pattern, matching texts, non-matching texts].
 const CASES: readonly (readonly [string, readonly string[], readonly string[]])[] = [
   ["", ["", "a"], []],
   ["abc", ["abc", "xabcx"], ["ab", "acb"]],

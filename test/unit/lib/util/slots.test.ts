@@ -36,7 +36,7 @@ describe("Slots", () => {
     assert.deepEqual(done, ["quick", "slow"]);
 
     const again = slow(hang);
-    // Would block if the slow job held the only slot.
+    // This call would block if the slow job held the only slot.
     await quick(async () => done.push("quick again"));
     finish();
     await again;

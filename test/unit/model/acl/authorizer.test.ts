@@ -65,7 +65,7 @@ describe("Authorizer", () => {
     );
   });
 
-  it("allows host access without a host rule unless the host policy is enabled", () => {
+  it("allows host access when no host rule exists, unless the host policy is enabled", () => {
     const host = (rules: string, needsHost: boolean): readonly boolean[] => {
       const authorizer = createAuthorizer([parseRules(rules)], "deny", { needsHost });
       return [authorizer.allowsGlobal("host", "read"), authorizer.allowsGlobal("host", "write")];

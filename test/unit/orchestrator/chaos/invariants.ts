@@ -80,8 +80,8 @@ function checkUnexpectedStop(
 }
 
 /**
- * Detects a slot with more desired tasks than the update order allows, plus one for a lost task
- * that returned.
+ * Detects a slot that has too many desired tasks. The limit is what the update order allows, plus
+ * one for a task on a lost node that came back.
  */
 function checkSlotCounts(view: SwarmView, touched: ReadonlySet<string>): string | undefined {
   for (const [id, service] of view.services.entries()) {

@@ -76,7 +76,7 @@ export async function runModelScenario(
     for (const name of NAMES)
       if (swarm.service(name).spec.TaskTemplate.ContainerSpec?.Image === "broken")
         swarm.setImage(name, "app:fixed");
-    // A new leader waits out the restart grace period of an agent that was stopped.
+    // Wait long enough for a new leader to let the restart grace period of a stopped agent expire.
     await run(40_000);
     violation ??= findUnconvergedService(swarm.view, NAMES);
     const { index } = swarm.view;

@@ -7,7 +7,10 @@ import { budget, replicas, updateConfig } from "../support/workloads.ts";
 /** The volume objects of the services below. `ordered` has at most three replicas. */
 export const MODEL_VOLUMES = ["data-0", "data-1", "data-2", "shared"] as const;
 
-/** Returns services that together use the planner's rules beyond Swarm's, all with one image. */
+/**
+ * Returns services that together cover the scheduling features that Swarm does not have. All of
+ * them use the same image.
+ */
 export function buildModelServices(Image: string): readonly ServiceSpec[] {
   const build = (
     Name: string,
@@ -44,13 +47,19 @@ export function buildModelServices(Image: string): readonly ServiceSpec[] {
   ];
 }
 
-/** Completes job tasks after `jobMs`. Other tasks end as `ends` decides. */
+/**
+ * Returns an exit behavior that completes job tasks after `jobMs` and delegates all other tasks to
+ * `ends`.
+ */
 export function completeJobs(jobMs: number, ends: Behaviour["ends"]): Behaviour["ends"] {
   return (task, ranMs) =>
     task.jobIteration !== undefined && ranMs >= jobMs ? "complete" : ends(task, ranMs);
 }
 
-/** Describes the first of these services that does not run its stored spec, if any. */
+/**
+ * Returns a description of the first named service whose tasks do not match its stored spec, or
+ * `undefined`.
+ */
 export function findUnconvergedService(
   view: SwarmView,
   names: readonly string[],

@@ -161,7 +161,7 @@ export function failNode(swarm: FakeSwarm, node: string, dead: boolean): void {
   swarm.setMemberStatus(node, "failed");
 }
 
-/** Its agent stops in an orderly way, and its containers keep running. */
+/** Stops the node's agent gracefully. The node's containers keep running. */
 export function stopAgent(swarm: FakeSwarm, node: string): void {
   Object.assign(swarm.nodes.get(node) ?? {}, { connected: false });
   swarm.setMemberStatus(node, "left");

@@ -7,8 +7,8 @@ export class SlotInvariants {
   /** For each slot with a volume, the node that has its data. */
   readonly #dataNodes = new Map<string, string>();
   /**
-   * Tasks whose node has been down at some point. Their replacements may run concurrently with
-   * them, unless they have a volume.
+   * Tasks whose node has been down at some point. Such a task may run concurrently with its
+   * replacement, unless it uses a volume.
    */
   readonly #failedOver = new Set<string>();
 

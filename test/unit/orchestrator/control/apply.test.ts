@@ -66,7 +66,7 @@ function getService(swarm: ApiSwarm, name: string) {
 describe("Workload.Apply", () => {
   const names = ["back", "password", "data", "web", "db"];
 
-  it("plans without writing, then creates objects that refer to each other by name", async () => {
+  it("writes nothing in a dry run, then creates objects that refer to each other by name", async () => {
     await using swarm = await createSwarm();
     const plan = await apply(swarm, { ...PROJECT, dryRun: true });
     assert.deepEqual(
@@ -145,7 +145,7 @@ describe("Workload.Apply", () => {
     await assert.rejects(apply(swarm, { services: [publish("c", 81)] }), /already in use/);
   });
 
-  it("removes an object only together with the services that use it", async () => {
+  it("removes an object only if the services that use it are removed too", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, PROJECT);
     const secret = { kind: "secret", name: "password" };
@@ -160,7 +160,7 @@ describe("Workload.Apply", () => {
     assert.deepEqual(await apply(swarm, { remove }), ["remove web", "remove password"]);
   });
 
-  it("requires the host rule for each host privilege of any container", async () => {
+  it("requires the host ACL rule whenever any container requests a host privilege", async () => {
     await using swarm = await createSwarm();
     const deny = (): void => {
       throw new KvorumError("permission-denied", "Permission denied");
@@ -192,7 +192,7 @@ describe("Workload.Apply", () => {
 });
 
 describe("Docker's view of objects from other front ends", () => {
-  it("hides the fields that Docker lacks, and keeps them across an update", async () => {
+  it("hides fields that Docker does not support, and preserves them across an update", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, PROJECT);
     const before = getService(swarm, "web").spec;
@@ -225,7 +225,7 @@ describe("Docker's view of objects from other front ends", () => {
     await assert.rejects(apply(swarm, { remove: [{ kind: "service", name: "a" }] }), message);
   });
 
-  it("hides a secret with entries from Docker and from other owners", async () => {
+  it("hides a secret that has key-value entries from Docker clients and other owners", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, { secrets: [{ Name: "keys", Entries: { a: DATA } }] });
     assert.deepEqual(await swarm.requestOk("GET /secrets"), []);

@@ -24,7 +24,10 @@ const bind = (BindOptions: Json): Json => mount("bind", { Source: "/srv", BindOp
 const each = (wrap: (fields: Json) => Json, fields: Json): Json[] =>
   Object.entries(fields).map(([name, value]) => wrap({ [name]: value }));
 
-/** Every field of `ServiceSpec` in Engine API 1.52, by the outcome of setting it. */
+/**
+ * Lists every field of `ServiceSpec` in Engine API 1.52, grouped by what happens when the field is
+ * set.
+ */
 const FIELDS: Readonly<Record<Outcome, readonly Json[]>> = {
   stored: [
     ...each((fields) => fields, {
@@ -148,7 +151,10 @@ function contains(actual: unknown, expected: unknown): boolean {
   return Object.entries(expected).every(([key, value]) => contains(Reflect.get(actual, key), value));
 }
 
-/** Creates a service with the given fields, and reports what became of them. */
+/**
+ * Creates a service with the given fields and returns how the API handled them, such as `stored` or
+ * `dropped`.
+ */
 async function findOutcome(swarm: ApiSwarm, fields: Json): Promise<Outcome | "dropped"> {
   const template = (fields["TaskTemplate"] ?? {}) as Json;
   const ContainerSpec = { Image: "idle:1", ...(template["ContainerSpec"] as Json) };
@@ -162,7 +168,7 @@ async function findOutcome(swarm: ApiSwarm, fields: Json): Promise<Outcome | "dr
 
 describe("the service fields of the Engine API", () => {
   for (const [outcome, samples] of Object.entries(FIELDS))
-    it(`that should be ${outcome} are`, async () => {
+    it(`are ${outcome} when the coverage table lists them as ${outcome}`, async () => {
       await using swarm = new ApiSwarm();
       const data = { Name: "data", Data: "YQ==" };
       const network = { Name: "net", Driver: "overlay" };

@@ -62,7 +62,7 @@ describe("the API", () => {
       assert.match(await swarm.requestError(line, body), /^400 labels and options take/, line);
   });
 
-  it("warns of a schedule that is never due", async () => {
+  it("warns about a schedule that never triggers", async () => {
     await using swarm = new ApiSwarm();
     const job = minimalService("job", {
       Mode: { ReplicatedJob: {} },

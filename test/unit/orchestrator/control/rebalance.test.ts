@@ -67,7 +67,7 @@ describe("rebalancing", () => {
     assert.deepEqual(countPerNode(swarm), [4, 4, 0, 0]);
   });
 
-  it("does not move stateful tasks or stop-first singletons", async () => {
+  it("does not move stateful tasks or single-replica services that use stop-first", async () => {
     const mount = { Type: "volume", Source: "data", Target: "/data" } as const;
     await using swarm = await createUnbalancedSwarm({
       TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts: [mount] } },

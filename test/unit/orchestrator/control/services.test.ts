@@ -192,7 +192,8 @@ describe("service API", () => {
     );
     const { Spec, PreviousSpec, UpdateStatus } = await swarm.requestOk("GET /services/a");
     assert.deepEqual([Spec?.["Labels"], PreviousSpec?.["Labels"]], [{}, { n: "1" }]);
-    // No tasks need rolling back, so the planner may already have marked it completed.
+    // No tasks need to be rolled back, so the planner may already have marked the rollback as
+    // completed.
     assert.match(UpdateStatus?.["State"] ?? "", /^rollback_(started|completed)$/);
   });
 

@@ -53,7 +53,7 @@ describe("GET /swarm/why", () => {
     );
   });
 
-  it("reports a task's node, the reason for it and the index of the decision", async () => {
+  it("reports a task's node, why that node was chosen, and the Raft index of the decision", async () => {
     await using swarm = new ApiSwarm();
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 1 } } });

@@ -109,7 +109,7 @@ describe("StatefulSets", () => {
     assert.equal(after.spec.nodeName, before?.spec.nodeName);
   });
 
-  it("keeps the data of a claim until the claim is deleted and no pod uses it", async () => {
+  it("keeps a volume claim's data until the claim is deleted and no pod uses the claim", async () => {
     await using swarm = await KubeSwarm.start();
     const countRemoving = () =>
       [...swarm.view.volumes.entries()].filter(([, row]) => row.removing).length;
@@ -125,7 +125,7 @@ describe("StatefulSets", () => {
     assert.equal(swarm.view.volumes.size - countRemoving(), 1);
   });
 
-  it("adopts the pods that an orphaning deletion left running", async () => {
+  it("adopts pods that were left running by a deletion with the orphan policy", async () => {
     await using swarm = await KubeSwarm.start();
     swarm.apply("StatefulSet", "db", set);
     await swarm.run(2500);

@@ -41,7 +41,7 @@ export class KubeSwarm extends FakeSwarm {
     this.#term.spawn("kubernetes", (signal) => new KubernetesController(context).run(signal));
   }
 
-  /** Creates an object, or replaces these top-level fields of it. */
+  /** Creates an object. If the object exists, replaces the given top-level fields. */
   apply(kind: Kind, name: string, fields: object, metadata: object = {}): void {
     const before = this.get(kind, name);
     const apiVersion = getApiVersion(kind);

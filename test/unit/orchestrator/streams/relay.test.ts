@@ -92,7 +92,7 @@ describe("stream relay", () => {
     assert.equal(await client.readOutput(async () => undefined), 5);
   });
 
-  it("aborts the node's end when the client vanishes with unread input", async () => {
+  it("aborts the stream on the node when the client disappears before its input is read", async () => {
     const harness = new Harness();
     const keys = await harness.connect();
     const node = harness.wrap(keys.node);
@@ -111,7 +111,7 @@ describe("stream relay", () => {
     await assert.rejects(output, { code: "unavailable" });
   });
 
-  it("offers a stream only to its node, repeatedly, and withdraws it on timeout", async () => {
+  it("offers a stream only to the target node, repeats the offer, and withdraws it on timeout", async () => {
     const harness = new Harness();
     const timedOut = assert.rejects(harness.open(), { code: "timeout" });
     const other = harness.relay.accept("other");

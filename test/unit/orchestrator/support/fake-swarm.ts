@@ -250,14 +250,17 @@ export class FakeSwarm implements AsyncDisposable {
     return this.view.tasksOfService(service);
   }
 
-  /** Returns the sorted images of the wanted, running tasks. */
+  /** Returns the sorted images of the tasks whose desired and actual states are both running. */
   images(service: string): readonly string[] {
     return this.#running(service)
       .map(({ spec }) => spec.ContainerSpec?.Image ?? "")
       .sort();
   }
 
-  /** Returns the sorted `slot@node` of the wanted, running tasks. */
+  /**
+   * Returns the sorted `slot@node` strings of the tasks whose desired and actual states are both
+   * running.
+   */
   running(service: string): readonly string[] {
     return this.#running(service)
       .map(({ slot, nodeId }) => `${slot}@${nodeId}`)

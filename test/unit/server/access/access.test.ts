@@ -154,7 +154,7 @@ describe("server ACL enforcement", () => {
     for (const name of ["no-host", "older"]) fixture.token(name, { policies: [{ id: name }] });
     const hostDenied = { ...denied, detail: "host: write, token accessor of no-host" };
 
-    it("requires the host rule unless the token's policies predate it", () => {
+    it("requires the host rule unless the token's policies were created before that rule existed", () => {
       assert.throws(() => fixture.access.checkHost("no-host"), hostDenied);
       fixture.access.checkHost("older");
     });
@@ -319,7 +319,7 @@ describe("server ACL enforcement", () => {
     await assert.rejects(register("10.0.0.2"), denied);
   });
 
-  it("lets a node identity register its node's tasks, and orphans the token when the node is removed", async () => {
+  it("lets a node identity register the node's tasks, and marks the token as orphaned when the node is removed", async () => {
     const fixture = new Fixture();
     const task = {
       id: "t1",

@@ -110,7 +110,7 @@ describe("converting a Consul snapshot", () => {
     assert.equal(acl.get("aclBindingRules", "r").value?.bindVariable, "x");
   });
 
-  it("restores the tokens and the bootstrap of Consul before 1.4", async () => {
+  it("restores tokens and the ACL bootstrap state from Consul versions before 1.4", async () => {
     const Rules = 'key "a/" { policy = "read" }';
     const { acl } = (
       await restore(

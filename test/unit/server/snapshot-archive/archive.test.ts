@@ -140,20 +140,21 @@ describe("rejects an invalid snapshot archive before its state can be used", () 
     });
   }
 
-  it("one flipped bit anywhere", async () => {
+  it("detects a flipped bit at any position unless the bit is insignificant", async () => {
     const state = Buffer.from(Array.from({ length: 3000 }, (_, at) => (at * 7919) % 251));
     const whole = await collect(writeArchive(content(state)));
     for (let at = 12; at < whole.length; at += 37) {
       const broken = Buffer.from(whole);
       broken[at] = (broken[at] ?? 0) ^ 0x10;
       const header = await inspectArchive(toChunks(broken)).catch(() => undefined);
-      // the bit was insignificant, e.g. in a file timestamp
+      // If the archive is accepted, the bit was insignificant, for example part of a file
+      // timestamp.
       if (header !== undefined)
         assert.deepEqual(header.configuration, META.configuration, `byte ${at}`);
     }
   });
 
-  it("a state in a newer format", async () => {
+  it("rejects a state in a newer format", async () => {
     const header = await inspectArchive(toChunks(await collect(writeArchive(content(STATE)))));
     checkStateFormat(header);
     assert.throws(() => checkStateFormat({ ...header, stateFormat: 9 }), {

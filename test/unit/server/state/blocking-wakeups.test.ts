@@ -47,7 +47,10 @@ const deregister = (
   target: { readonly serviceId?: string; readonly checkId?: string } = {},
 ): unknown => bench.run("catalog.deregister", { node, serviceId: "", checkId: "", ...target });
 
-/** For each change to the same initial state, marks with `x` the reads that return. */
+/**
+ * Each row applies one change to the same initial state. An `x` marks each blocking read that must
+ * return.
+ */
 const TABLE: readonly (readonly [
   change: string,
   does: (bench: StoreHarness) => unknown,
@@ -148,7 +151,7 @@ const TABLE: readonly (readonly [
 
 describe("a blocking query", () => {
   for (const [change, applyChange, answered] of TABLE) {
-    it(`returns only for affected reads when ${change}`, () => {
+    it(`returns only if its result is affected when ${change}`, () => {
       const seen = READS.map(([name, read]) => {
         const bench = setUp();
         const before = read(bench);
@@ -174,7 +177,7 @@ describe("a blocking query", () => {
     });
   }
 
-  it("on an unknown service returns when that service is registered, but not for others", () => {
+  it("for an unknown service returns when that service is registered, but not when other services are", () => {
     const read: Read = ({ store }, watch) =>
       store.health.serviceNodes({ ...WEB, service: "nobody" }, watch);
     for (const [service, woken] of [

@@ -21,7 +21,7 @@ describe("catalog registration", () => {
     assert.equal(bench.store.stateHash(), hash);
   });
 
-  it("advances only the index reported to clients when an unchanged check is re-registered, like Consul 1.8.7", () => {
+  it("advances only the client-visible index when an unchanged check is re-registered, like Consul 1.8.7", () => {
     const bench = new StoreHarness();
     bench.node("n1");
     bench.service("web");
@@ -183,7 +183,7 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     return checked;
   };
 
-  it("uses the service's own index, and the catalog index for an unknown service if none was ever removed", () => {
+  it("uses the service's own index, or the catalog index for an unknown service if no service was ever removed", () => {
     const bench = createThreeNodes();
     bench.node("n4");
     assert.deepEqual([index(bench, "web"), index(bench, "db"), index(bench, "none")], [5, 6, 7]);
@@ -203,7 +203,7 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     assert.deepEqual([index(bench, "web"), index(bench, "none")], [10, 9]);
   });
 
-  it("advances for all services on a node when a node check changes, but only for one when a service check changes", () => {
+  it("advances for every service on a node when a node check changes, but only for the checked service when a service check changes", () => {
     const bench = createThreeNodes();
     bench.service("x", { node: "n2" }); // index 7
     bench.check("node-check", { node: "n2" }); // index 8

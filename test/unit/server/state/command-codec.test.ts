@@ -81,7 +81,7 @@ describe("command codec", () => {
     });
   }
 
-  it("encodes for the oldest server's version and rejects commands that it cannot read", () => {
+  it("encodes for the oldest server's version and rejects commands that the oldest server cannot read", () => {
     const task = {
       id: "t",
       serviceId: "s",

@@ -102,7 +102,7 @@ export class StoreHarness {
     return this.run("session.create", { session: session(overrides) });
   }
 
-  /** Returns true if `change` wakes a watcher of the data that `read` touches. */
+  /** Returns true if running `change` wakes a watcher on the data accessed by `read`. */
   wakes(read: (watch: WatchSet) => unknown, change: () => void): boolean {
     const watch = new WatchSet();
     read(watch);

@@ -110,7 +110,7 @@ describe("KV writes", () => {
 });
 
 describe("KV locks", () => {
-  it("acquires, rejects other sessions, counts each new holder and releases", () => {
+  it("grants a lock to one session at a time, increments the lock index for each new holder, and releases it", () => {
     const bench = withSessions(SESSION, OTHER);
     assert.equal(bench.lock("l"), true);
     assert.equal(entry(bench, "l").lockIndex, 1);

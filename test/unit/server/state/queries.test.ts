@@ -43,7 +43,7 @@ describe("prepared queries", () => {
     assert.deepEqual(bench.store.queries.get("q1"), { index: 3, value: undefined });
   });
 
-  it("are deleted with their session when its ID is in upper case, starting with log version 2", () => {
+  it("are deleted with their session even if the session ID is in upper case, starting with log version 2", () => {
     for (const isUpgraded of [false, true]) {
       const bench = new StoreHarness();
       const id = "abcdef00-0000-4000-8000-000000000001";

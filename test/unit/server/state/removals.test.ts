@@ -192,7 +192,7 @@ describe("catalog removal records", () => {
     assert.equal(harness.store.oldestRemoval(), MAX_REMOVALS + 2 - REMOVALS_AFTER_EVICTION);
   });
 
-  it("survive a snapshot, and are absent from a snapshot without any", async () => {
+  it("survive a snapshot and restore, and add no snapshot records when there are none", async () => {
     for (const keeps of [true, false]) {
       const harness = setUp();
       if (keeps) remove(harness, { serviceId: "web" });

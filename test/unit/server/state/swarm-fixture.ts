@@ -10,7 +10,9 @@ export const pause = async (): Promise<void> => undefined;
 
 export class Fixture {
   readonly store = new StateStore({ pause });
-  /** Base timestamp. Each command's time is this plus the number of earlier commands. */
+  /**
+   * The base timestamp. Each command's timestamp is the base plus the number of earlier commands.
+   */
   now = 1001;
   #index = 0;
 

@@ -45,7 +45,7 @@ describe("the orchestrator's tables", () => {
     );
   });
 
-  it("apply an atomic batch entirely or not at all, and allow moving a name within it", () => {
+  it("apply an atomic batch entirely or not at all, and allow a name to move between rows in one batch", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
     assert.equal(write([secret("b", "other", 0), secret("a", "db", 9)], true).conflicts.length, 1);
@@ -142,7 +142,7 @@ describe("the orchestrator's tables", () => {
     assert.equal(applyAssignmentChanges({ ...known.value, tasks: [] }, changes), undefined);
   });
 
-  it("report the members of a node's networks and wake it only when those change", () => {
+  it("report the members of a node's networks and wake the node only when the members change", () => {
     const { store, write } = bound(new Fixture());
     const network = (id: string): SwarmChange => ({
       table: "networks",
@@ -202,7 +202,7 @@ describe("the orchestrator's tables", () => {
     assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"] }]]);
   });
 
-  it("assign a task to its node only after the scheduler confirms that it fits", () => {
+  it("assign a task to its preassigned node only after the scheduler confirms that the task fits", () => {
     const { store, write } = bound(new Fixture());
     write([task("t1", { nodeId: "n1", status: { ...PLACED.status, state: "pending" } })]);
     const watch = new WatchSet();

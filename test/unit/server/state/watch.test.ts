@@ -256,7 +256,7 @@ describe("WatchSet", () => {
     });
   }
 
-  it("never misses a change: the value is unchanged whenever it does not wake", () => {
+  it("always wakes when the watched value changes", () => {
     for (const [title, read, change, wakes] of CASES.filter(([, , , expected]) => !expected)) {
       const bench = setUp();
       const none = new WatchSet();
@@ -285,7 +285,7 @@ describe("WatchSet", () => {
     assert.equal(woken, 1);
   });
 
-  it("does not fire after disposal, even from another waiter's callback, and leaks no watches", () => {
+  it("does not fire after disposal, even if another waiter's callback disposes it, and leaks no watches", () => {
     const bench = new StoreHarness();
     const arm = (wake: () => void): Disposable => {
       const watch = new WatchSet();

@@ -115,7 +115,10 @@ export function singleRowResponse<T extends AclTable>(
   return none === 403 ? textResponse(403, "ACL not found", metaHeaders(meta)) : emptyResponse(404);
 }
 
-/** A query parameter that selects rows by an index (`by`), and then by `matches` if it is set. */
+/**
+ * A query parameter that filters rows. Rows are looked up through the index `by`, and then filtered
+ * with `matches` if it is set.
+ */
 interface AclListFilter<T extends AclTable> extends Parameter {
   readonly by: AclQuery["by"];
   readonly matches?: (row: AclRows[T], value: string) => boolean;

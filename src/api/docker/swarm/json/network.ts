@@ -10,7 +10,8 @@ export function serializeNetwork(
 ): Readonly<Record<string, unknown>> {
   const { spec, ipam, driverOptions } = row;
   const allocated = ipam.Config.length > 0 || Object.keys(driverOptions).length > 0;
-  // With other drivers, each engine has its own network and assigns its own addresses.
+  // With a driver other than overlay, each engine creates its own network and assigns its own
+  // addresses.
   const isLocal = spec.Driver !== "overlay" && spec.Driver !== "";
   return {
     Name: spec.Name,

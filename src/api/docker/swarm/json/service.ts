@@ -54,7 +54,10 @@ export function serializeServiceSpec({ TaskTemplate, ...spec }: ServiceSpec): Se
   return { ...selectKnownFields(serviceSpec, spec), TaskTemplate: serializeTaskSpec(TaskTemplate) };
 }
 
-/** Serializes the fields of a task spec that Docker has, which exclude registry credentials. */
+/**
+ * Serializes the fields of a task spec that exist in Docker's API. Registry credentials are
+ * omitted.
+ */
 export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
   const known = selectKnownFields(taskSpec, spec);
   const container = known.ContainerSpec;

@@ -8,7 +8,8 @@ import { serializePorts, serializeTaskSpec } from "./service.ts";
 /** Serializes a task for `GET /tasks/{id}`. */
 export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
   const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);
-  // Docker numbers the slots of a job from 0, and its CLI waits for those numbers.
+  // Docker numbers the slots of a job from 0, and its CLI relies on that numbering when it waits
+  // for a job.
   const slot = row.jobIteration === undefined ? row.slot : Math.max(0, row.slot - 1);
   const networks = row.networks.flatMap(({ networkId, addresses }) => {
     const network = view.networks.get(networkId);
@@ -37,7 +38,8 @@ const UNPREPARED = new Set(["new", "allocated", "pending", "assigned", "accepted
 
 function statusJson({ status, ports: published }: TaskRow): Readonly<Record<string, unknown>> {
   const { state, at, message, error, containerId, pid, exitCode } = status;
-  // Hide the ports that are published only for node-to-node forwarding, which Docker does not have.
+  // Hide the ports that are published only for node-to-node forwarding, because Docker has no such
+  // ports.
   const isShown = ({ TargetPort }: PortConfig): boolean =>
     containerId === "" ||
     published.some((port) => port.PublishMode === "host" && port.TargetPort === TargetPort);
@@ -45,7 +47,8 @@ function statusJson({ status, ports: published }: TaskRow): Readonly<Record<stri
   const container = { ContainerID: containerId, PID: pid, ExitCode: exitCode ?? 0 };
   return {
     Timestamp: goJsonTime(at),
-    // As in Swarm, a task is `starting` until it can receive traffic, so that clients wait for it.
+    // As in Swarm, report a task as `starting` until it can receive traffic, so that clients wait
+    // until the task is ready.
     State: state === "running" && status.ready === false ? "starting" : state,
     ...omitZeroValues({ Message: message, Err: error }),
     ...(UNPREPARED.has(state) ? {} : { ContainerStatus: container }),

@@ -12,7 +12,7 @@ type CreateNetworkRequest = Decoded<typeof networkCreate>;
 /** Handles `POST /networks/create` for a swarm-scoped network. */
 export const createNetwork: WriteHandler = async (call) => {
   const { value: input, warnings: unknown } = decodeBodyWithWarnings(call, networkCreate);
-  // Docker resolves an empty name to its default bridge network.
+  // Match Docker's errors for an empty name, which Docker resolves to its default bridge network.
   if (input.Name === "")
     throw input.CheckDuplicate
       ? new SwarmApiError(409, "network with name  already exists")

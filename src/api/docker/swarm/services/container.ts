@@ -21,7 +21,7 @@ export function normalizeContainerSpec(input: ContainerSpecInput): ContainerSpec
     ...rest,
     ...(privileges === undefined ? {} : { Privileges: privileges }),
     ...(Mounts === undefined ? {} : { Mounts: Mounts.map(normalizeMount) }),
-    // A secret without a file has no target, which `checkReferences` reports later.
+    // A secret reference without a file has no target. `checkReferences` reports this error later.
     ...(Secrets === undefined ? {} : { Secrets }),
     ...(configs === undefined ? {} : { Configs: configs }),
     Isolation: ISOLATIONS.includes(isolation) ? isolation : "default",

@@ -9,7 +9,10 @@ import { normalizeServiceSpec } from "./spec.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Applies a Docker client's edit, and keeps the fields and mounts that its API version lacks. */
+/**
+ * Applies a Docker client's update to a service spec. Fields and mounts that the client's API
+ * version cannot represent are preserved.
+ */
 export function applyEdit(stored: ServiceSpec, edited: ServiceSpec, version: string): ServiceSpec {
   const known: unknown = selectKnownFields(serviceSpec, serializeServiceSpec(stored), (since) =>
     isOlderApiVersion(version, since),

@@ -80,7 +80,9 @@ export function usesNewerFields({ method, path, body }: EngineRequest): boolean 
   );
 }
 
-/** Returns a warning for each field that Docker accepts but that has no effect on a service. */
+/**
+ * Returns a warning for each field that is valid in Docker's API but has no effect on a service.
+ */
 export function listIgnoredFields({ TaskTemplate: task }: ServiceSpecInput): readonly string[] {
   const mounts = task.ContainerSpec?.Mounts ?? [];
   const isSet = {

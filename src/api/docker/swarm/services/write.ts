@@ -32,7 +32,7 @@ export const updateService: WriteHandler = async (call) => {
   const body = decodeBodyWithWarnings(call, serviceSpec);
   const version = parseVersionParam(call, "service");
   const edited = normalizeServiceSpec(restrictToApiVersion(request.version, body.value));
-  // If the service changes after this read, the update fails because of its version.
+  // If the service changes after this read, the version check rejects the update.
   const stored = await control("Service.GetSpec", { target });
   const updated = await control("Service.Update", {
     target,
@@ -58,9 +58,10 @@ export const promoteServiceUpdate: WriteHandler = async ({ control, id }) => {
 };
 
 /**
- * `POST /services/{id}/release`: unbinds slots from the nodes that hold their local volumes.
- * `slot=N` selects one slot; the default is every slot that waits for its node. `node=NAME` binds
- * the slots to that node instead.
+ * Handles `POST /services/{id}/release`, which unbinds slots from the nodes that hold their local
+ * volumes. `slot=N` selects one slot. By default, all slots that are waiting for their node are
+ * selected. With `node=NAME`, the slots are rebound to the named node instead of being left
+ * unbound.
  */
 export const releaseSlots: WriteHandler = async ({ control, id, query }) => {
   const text = query.get("slot");
@@ -78,7 +79,10 @@ function parseCredentialsSource({ request, query }: WriteContext): "spec" | "pre
   return source;
 }
 
-/** Returns the previous spec, a version number, or `undefined` for no rollback. */
+/**
+ * Parses the rollback target: the previous spec or a version number. Returns `undefined` if no
+ * rollback was requested.
+ */
 function parseRollbackTarget({ query }: WriteContext): "previous" | number | undefined {
   const text = query.get("rollback") ?? "";
   if (text === "" || text === "none") return undefined;

@@ -37,8 +37,9 @@ export interface DecodeContext {
 }
 
 /**
- * A struct field. Its kind determines when it is encoded: `always` even if it is zero, `filled`
- * only if it is non-zero (Go's `omitempty`), and `given` only if the input set it.
+ * A struct field. Its kind determines when the field is encoded. An `always` field is encoded even
+ * if it is zero. A `filled` field is encoded only if it is non-zero, like Go's `omitempty`. A
+ * `given` field is encoded only if the input set it.
  */
 export interface StructField<T, Kind extends "always" | "filled" | "given"> {
   readonly kind: Kind;
@@ -87,8 +88,8 @@ export function addedIn<T>(since: string, schema: GoSchema<T>): GoSchema<T> {
 }
 
 /**
- * Returns a copy of a value with only the fields that the Go type has. `isTooNew` also excludes the
- * fields of some API versions.
+ * Returns a copy of a value with only the fields that the Go type has. A field is also omitted if
+ * `isTooNew` returns true for the API version that added the field.
  */
 export function selectKnownFields<V>(
   { fields, element }: GoSchema<unknown>,

@@ -21,8 +21,8 @@ function classifyAddress(address: string): Kind {
 }
 
 /**
- * Sorts addresses by precedence, preferring the address classes that this host has itself (RFC
- * 6724, section 6, rules 1, 5 and 6).
+ * Sorts addresses by precedence. Address classes in which this host has a local address come first
+ * (RFC 6724, section 6, rules 1, 5 and 6).
  */
 export function sortByPreference(
   addresses: readonly string[],

@@ -62,7 +62,7 @@ describe("the ingress proxy", () => {
     return (await text(response)).trim();
   }
 
-  it("opens its port only while a route exists, and responds 404 or 503 without a task", async () => {
+  it("listens only while a route exists, and returns 404 for an unknown route or 503 for a route without tasks", async () => {
     await node.set([]);
     await assert.rejects(send(), { code: "ECONNREFUSED" });
     await route();
@@ -101,7 +101,7 @@ describe("the ingress proxy", () => {
     assert.equal(ports.size, 1);
   });
 
-  it("sends a refused request with its body to another task", async () => {
+  it("retries a request, including its body, on another task when the connection is refused", async () => {
     const [dead, live] = [await startTask("dead"), await startTask("live")];
     dead.stop();
     await route(dead.info, live.info);
@@ -137,7 +137,7 @@ describe("the ingress proxy", () => {
     await until("the task is drained", () => node.lastRequest?.busy.length === 0);
   });
 
-  it("relays WebSockets and a task's refusal to upgrade", async () => {
+  it("proxies WebSocket connections and forwards a task's rejection of an upgrade", async () => {
     const task = await startTask("a");
     new WebSocketServer({ server: task.server, path: "/app/ws" }).on("connection", (socket) =>
       socket.on("message", (data) => socket.send(`got ${data}`)),
@@ -158,7 +158,7 @@ describe("the ingress proxy", () => {
     await assert.rejects(once(open("/unrouted"), "open"), /404/);
   });
 
-  it("selects certificates by server name, and never saves their keys", async () => {
+  it("selects certificates by server name and never writes their private keys to disk", async () => {
     const directory = createTempDirectory("ingress");
     scope.defer(() => removeDirectory(directory));
     const inner = new Scope();
@@ -200,7 +200,7 @@ describe("the ingress proxy", () => {
     assert.doesNotMatch(saved, /PRIVATE KEY/);
   });
 
-  it("logs a taken port and opens it once it is free", async () => {
+  it("logs an error when its port is in use and binds the port once it is free", async () => {
     const other = await startTask("other", undefined, HTTP_PORT);
     await node.set([], { routes: ROUTES });
     await node.waitForLog("Cannot open an ingress port");
@@ -209,7 +209,7 @@ describe("the ingress proxy", () => {
     assert.equal(await send(), "503 Service Unavailable");
   });
 
-  it("takes its port from endpoints, of which the oldest gets it back", async () => {
+  it("takes priority over endpoints that publish its port, and returns the port to the oldest endpoint", async () => {
     const published = [HTTP_PORT];
     const endpoints = [
       buildEndpoint("young", [(await startTask("young")).info], { published, createIndex: 2 }),

@@ -18,7 +18,7 @@ describe("LocalAddresses", () => {
     networks: [{ network, members: { n1: ["10.0.1.2"] } }],
   } as unknown as NodeNetworks;
 
-  it("releases non-task addresses as soon as a server is reachable", async () => {
+  it("releases the addresses of standalone containers as soon as a server is reachable", async () => {
     const released: string[] = [];
     let unreachable = false;
     const detach = async (_network: string, address: string): Promise<void> => {
@@ -58,8 +58,9 @@ describe("LocalAddresses", () => {
     });
     own.expect("app", "10.0.1.3");
     await own.release("app", "10.0.1.3");
-    await own.release("closed", "10.0.2.3"); // started by a previous run of the agent
-    await own.release("app", "10.0.1.5"); // not a task
+    // This container was started by a previous run of the agent.
+    await own.release("closed", "10.0.2.3");
+    await own.release("app", "10.0.1.5"); // This container does not belong to a task.
     const granted = () => [
       own.isTaskAddress("app", "10.0.1.3"),
       own.isTaskAddress("closed", "10.0.2.3"),
@@ -79,7 +80,8 @@ describe("LocalAddresses", () => {
       cluster: () => ({ nodeId: "n1", attachNode, attach: async () => "10.0.1.5/24", detach }),
       getLatestNetworks: () => said,
     });
-    await own.allocate("app", ""); // a newly started container that the engine does not list yet
+    // This container has just started, so the engine does not list it yet.
+    await own.allocate("app", "");
     await own.keepOnly("app", new Set());
     assert.deepEqual(released, ["10.0.1.6"]);
   });

@@ -51,7 +51,7 @@ describe("endpoints on a node", () => {
     await assert.rejects(resolver.resolve4("example.com"), { code: "EREFUSED" });
   });
 
-  it("keep a client on one task if sticky, and use only local tasks if asked to", async () => {
+  it("route a client to one task with session affinity, and only to local tasks when local-only is set", async () => {
     await using service = await PublishedService.create();
     const tasks = await Promise.all(
       ["a", "b"].map((id) => service.task(id, (socket) => socket.end(id))),
@@ -71,7 +71,7 @@ describe("endpoints on a node", () => {
   });
 });
 
-it("a published port with a host address listens only there", async () => {
+it("a published port with a host address listens only on that address", async () => {
   const prefix = await freeLoopback();
   const port = { PublishedPort: 8080, TargetPort: 80, HostIp: `${prefix}.2` };
   await using service = await PublishedService.create({ host: `${prefix}.1`, published: port });

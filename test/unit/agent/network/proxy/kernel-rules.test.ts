@@ -44,7 +44,7 @@ describe("buildKernelRules", () => {
   const waiting: KernelRoute = { ...defaults, protocol: "tcp", port: 9000, backends: [] };
   const chains = buildPortChains([web, dns, waiting], 4);
 
-  it("balances across tasks in round-robin order and leaves ports without tasks to the agent", () => {
+  it("balances across tasks in round-robin order and creates no rules for a port that has no tasks", () => {
     const lines = plan({}, chains, 4);
     assert.deepEqual(
       lines.filter((line) => line.includes(" DNAT --to")),

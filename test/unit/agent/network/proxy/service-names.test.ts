@@ -133,7 +133,7 @@ describe("ServiceNames", () => {
     assert.deepEqual(found("web"), ["10.1.0.3", "10.1.0.4"]);
   });
 
-  it("removes a name with its last task, and a service name with the service", () => {
+  it("removes a task name when its last task is removed, and a service name when the service is removed", () => {
     const names = new ServiceNames();
     names.clients = [task("x", ["front", "10.1.0.9"])];
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "www"])));
@@ -163,7 +163,7 @@ describe("ServiceNames", () => {
       },
       { id: "back", containers: [{ nodeId: "n3", address: "10.2.0.5/24", names: ["guest"] }] },
     ];
-    names.clear(); // as when the leader sends a full update
+    names.clear(); // The table is cleared like this when the leader sends a full update.
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "visitor"])));
     const table: readonly (readonly [
       name: string,

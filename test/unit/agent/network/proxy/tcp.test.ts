@@ -39,7 +39,7 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     assert.deepEqual(responses.map((response) => response.slice(0, 1)).sort(), ["a", "b", "c"]);
   });
 
-  it("retries another task when one refuses the connection, and waits when there is none", async () => {
+  it("tries another task when one refuses the connection, and waits when no task is available", async () => {
     await using web = await PublishedService.create();
     const [dead, alive] = [
       await web.task("dead", echoWithId("dead")),
@@ -56,7 +56,7 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     assert.equal(await waiting, "alive:late");
   });
 
-  it("applies backpressure to the task and lets it half-close first", async () => {
+  it("applies backpressure to the task and allows the task to half-close before the client", async () => {
     await using web = await PublishedService.create();
     const total = 64 * 1024 * 1024;
     let sent = 0;

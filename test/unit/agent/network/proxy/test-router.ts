@@ -44,7 +44,7 @@ export function buildEndpoint(
   return { id: name, name, labels: {}, ports, virtualIps: [], tasks, endpoint };
 }
 
-/** A node's router with real sockets, which follows a fake leader. */
+/** A node's router that uses real sockets and receives its routing table from a fake leader. */
 export class TestRouter {
   readonly log: string[] = [];
   readonly router: TrafficRouter;

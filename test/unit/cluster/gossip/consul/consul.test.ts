@@ -96,7 +96,7 @@ describe("Consul agent tags", () => {
     assert.match(createWanMergeGuard().refuse(node("a", client)) ?? "", /not a server/);
   });
 
-  it("reject a clone of a running member, but not a renamed or replaced one", () => {
+  it("reject a clone of a running member, but accept a renamed or replaced member", () => {
     const tags = clientTags({ datacenter: "dc1", id: "shared" });
     const original = { ...node("original", tags), status: "alive" };
     const pool = {

@@ -66,7 +66,7 @@ describe("a simulated gossip pool", () => {
     );
   });
 
-  it("readmits a restarted member after it refutes its earlier death", () => {
+  it("readmits a restarted member after the member refutes its dead state", () => {
     const pool = createConvergedPool(5, 9);
     pool.kill(2);
     assert.ok(pool.run(60_000, () => pool.allSee("m2", ["dead"])));
@@ -101,7 +101,7 @@ describe("a simulated gossip pool", () => {
     }
   });
 
-  it("declares members across a partition dead", () => {
+  it("marks members on the other side of a partition as dead", () => {
     const pool = createConvergedPool(8, 3);
     pool.cut((from, to) => from < 4 !== to < 4);
     assert.ok(

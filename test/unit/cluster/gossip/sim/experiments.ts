@@ -71,7 +71,10 @@ export function measureSpread(options: {
 }
 
 export interface Detection {
-  /** Time from the kill until the first member, and until all members, detected it. */
+  /**
+   * The time from the kill until the first member detected the failure, and until all members
+   * detected it.
+   */
   readonly firstMs: number;
   readonly allMs: number;
   readonly bytesPerNodeSecond: number;

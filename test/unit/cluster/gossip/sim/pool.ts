@@ -32,11 +32,11 @@ interface Node {
   readonly name: string;
   readonly at: number;
   core: GossipCore;
-  /** False once killed. */
+  /** Whether the node is running. It becomes false when the node is killed. */
   up: boolean;
   /** The node is paused until this time, and incoming messages are queued. */
   stalledUntilMs: number;
-  /** Whether the node has stalled before. If so, a stall can also delay its outgoing messages. */
+  /** Whether the node has ever stalled. Outgoing messages from such a node may also be delayed. */
   slow: boolean;
   wakeAtMs: number;
 }
@@ -159,7 +159,7 @@ export class Pool {
     return until();
   }
 
-  /** Whether every member that is up sees `name` in one of `states`. */
+  /** Returns whether every running member sees the member `name` in one of `states`. */
   allSee(name: string, states: readonly Member["state"][]): boolean {
     return this.nodes.every(
       (node) =>
@@ -225,7 +225,8 @@ export class Pool {
   /** Resumes a stalled node, delivering queued messages before its timers fire. */
   #wake(node: Node, ms: number): void {
     if (!node.up) return;
-    // Without stall detection, timers fire first.
+    // Plain SWIM has no stall detection, so its timers fire before the queued messages are
+    // delivered.
     if (this.#options.timing.plainSwim === true)
       return this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs));
     this.#perform(node, node.core.step({ kind: "stalled", ms }, this.nowMs));

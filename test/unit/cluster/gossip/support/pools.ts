@@ -13,7 +13,7 @@ import { Scope } from "../../../../../src/lib/util/scope.ts";
 export interface TestGossipMember extends AsyncDisposable {
   readonly gossip: Gossip;
   readonly platform: RealPlatform;
-  /** Changes of members as `change name`, in order. */
+  /** The member changes in order, each formatted as `change name`. */
   readonly changes: string[];
   readonly events: PoolEvent[];
   readonly log: string[];

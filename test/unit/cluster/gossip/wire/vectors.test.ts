@@ -172,7 +172,7 @@ describe("decoding TCP streams captured from real agents", () => {
     opening: { keys: Buffer[]; verify: boolean },
   ): StreamMessage | undefined => new StreamReader(opening).push(hex(text), true);
 
-  it("decodes both directions of every plain exchange, whole and byte by byte", () => {
+  it("decodes both directions of every unencrypted exchange, whether read in one chunk or byte by byte", () => {
     for (const { request, answer } of streams.exchanges) {
       for (const side of [request, answer]) {
         const message = read(side.hex, plain) ?? fail(new Error("not whole"));
@@ -255,7 +255,7 @@ describe("wire: compression and tags", () => {
     assert.throws(() => lzwDecompress(bomb, 100_000), /larger than 100000 bytes/u);
   });
 
-  it("decodes metadata as tags, or as a bare role without the magic byte", () => {
+  it("decodes metadata as tags, or as a plain role name if the magic byte is missing", () => {
     for (const vector of vectors<{ meta: { tags: Record<string, string>; meta: string }[] }>("tags")
       .meta) {
       assert.deepEqual(Object.fromEntries(decodeTags(hex(vector.meta))), vector.tags);

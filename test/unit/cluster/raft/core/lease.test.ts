@@ -39,7 +39,7 @@ describe("RaftCore, CheckQuorum (thesis §6.2)", () => {
   });
 });
 
-describe("RaftCore, pre-vote and withheld votes (thesis §9.6, §4.2.3)", () => {
+describe("RaftCore, pre-vote and leader stickiness (thesis §9.6, §4.2.3)", () => {
   it("a partitioned server rejoins without increasing the term (§9.6)", () => {
     const cluster = Cluster.of(3).elect("a");
     const { term } = cluster.at("a").core;
@@ -73,7 +73,7 @@ describe("RaftCore, pre-vote and withheld votes (thesis §9.6, §4.2.3)", () => 
     assert.equal(b.core.term, term + 5);
   });
 
-  it("withholds its vote after a restart because it may have confirmed a lease", () => {
+  it("rejects vote requests right after a restart, because it may have confirmed a leader's lease", () => {
     const cluster = Cluster.of(3).elect("a");
     const b = cluster.at("b");
     b.crash();
@@ -101,7 +101,7 @@ describe("RaftCore, pre-vote and withheld votes (thesis §9.6, §4.2.3)", () => 
     );
   });
 
-  it("campaigns as soon as vote withholding ends when the leader connection breaks", () => {
+  it("campaigns as soon as the leader's lease can have expired when the leader connection breaks", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.isolate("a");
     cluster.step("b", { kind: "unreachable", id: id("a") });
@@ -149,7 +149,7 @@ describe("RaftCore, lease (thesis §6.4.1)", () => {
     assert.equal(core.holdsLease(0), false, "a late tick counts in full here");
   });
 
-  it("is shorter than the vote-withholding period", () => {
+  it("expires before followers start granting votes to other candidates", () => {
     assert.ok(leaseTicks + 2 < withholdTicks);
   });
 
@@ -173,7 +173,7 @@ describe("RaftCore, lease (thesis §6.4.1)", () => {
     assert.equal(cluster.at("a").core.holdsLease(0), true);
   });
 
-  it("is invalid during a transfer, and after a failed one until the target responds", () => {
+  it("is invalid during a leadership transfer, and after a failed transfer until the target responds", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.cut.add("a>b");
     cluster.step("a", { kind: "transfer", to: id("b") });
@@ -216,7 +216,7 @@ describe("RaftCore, read index (thesis §6.4, Raft paper §8)", () => {
     assert.deepEqual(readyBatches(cluster, "a"), [1]);
   });
 
-  it("does not confirm a read with a heartbeat sent before it", () => {
+  it("does not confirm a read with a heartbeat that was sent before the read started", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.tick("a", heartbeatTicks);
     const older = cluster.inFlight.splice(0);

@@ -142,7 +142,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.ok(cluster.at("a").core.commitIndex < cluster.at("a").core.configurationIndex);
   });
 
-  it("allows one change at a time, and none before committing in its term (§4.1)", () => {
+  it("allows one change at a time, and only after the leader has committed an entry in its term (§4.1)", () => {
     const cluster = withNew();
     cluster.stuck.add("b").add("c");
     cluster.step("a", { kind: "change", change: add("d") });
@@ -211,7 +211,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.deepEqual(cluster.leaders, ["a"]);
   });
 
-  it("a leader that removes itself steps down once the others commit the removal (§4.2.2)", () => {
+  it("a leader that removes itself steps down once the remaining servers commit the removal (§4.2.2)", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.stuck.add("b");
     change(cluster, "a", { kind: "remove", id: id("a") });
@@ -228,7 +228,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.ok(!cluster.leaders.includes("a"));
   });
 
-  it("recovers when a leader crashes with its own removal only in its log (§4.2.2)", () => {
+  it("recovers when a leader crashes before replicating its own removal (§4.2.2)", () => {
     const cluster = new Cluster({
       a: bootstrapped(voters("a", "b")),
       b: bootstrapped(voters("a", "b")),

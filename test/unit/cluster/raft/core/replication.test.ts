@@ -87,7 +87,8 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
     assert.deepEqual(late?.message, { kind: "append-ok", term: 2, match: 2 });
   });
 
-  // The six followers of figure 7; the leader of term 8 has 1 1 1 4 4 5 5 6 6 6.
+  // These are the six follower logs from figure 7. The log of the term 8 leader has the terms 1 1 1
+  // 4 4 5 5 6 6 6.
   const FIGURE_7: Readonly<Record<string, readonly number[]>> = {
     a: [1, 1, 1, 4, 4, 5, 5, 6, 6],
     b: [1, 1, 1, 4],

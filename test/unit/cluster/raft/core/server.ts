@@ -73,7 +73,7 @@ export class Server {
   held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
   incoming: { meta: SnapshotMeta; bytes: Buffer[] } | undefined;
   lastSequence = 0;
-  /** The snapshot being sent. It stays readable after a newer one is saved. */
+  /** The snapshot that is being sent. It remains readable even after a newer snapshot is saved. */
   #reading: Disk["snapshot"];
 
   constructor(name: string, disk: Disk, settings: Settings) {
@@ -179,7 +179,7 @@ export class Server {
       case "refused":
       case "read-ready":
       case "transfer-failed":
-        break; // only recorded for assertions
+        break; // This effect is only recorded for assertions.
     }
   }
 
@@ -204,7 +204,10 @@ export class Server {
     }
   }
 
-  /** Completes the oldest write and returns the messages that this releases or triggers. */
+  /**
+   * Completes the oldest pending write. Returns the messages that were waiting for that write, plus
+   * any new messages that it triggers.
+   */
   sync(): { readonly to: NodeId; readonly message: RaftMessage }[] {
     const write = this.writes.shift();
     if (write === undefined) return [];

@@ -247,7 +247,7 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     );
   });
 
-  it("retains the log for an unresponsive peer for only one election timeout", () => {
+  it("stops retaining log entries for a peer that is unresponsive for one election timeout", () => {
     const cluster = createLaggingCluster(12, 400_000);
     const chunks = chunksTo(cluster, "c");
     cluster.heal();

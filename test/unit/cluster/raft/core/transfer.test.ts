@@ -8,7 +8,7 @@ const last = (cluster: Cluster, name: string, kind: string): unknown =>
   cluster.at(name).effects.findLast((effect) => effect.kind === kind);
 
 describe("RaftCore, leadership transfer (thesis §3.10)", () => {
-  it("transfers leadership in one round trip despite vote withholding", () => {
+  it("transfers leadership in one round trip even though followers recently heard from the leader", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.step("a", { kind: "transfer", to: id("c") });
     cluster.settle();

@@ -119,7 +119,7 @@ describe("host name resolution", () => {
     assert.deepEqual(parseResolvConf("", "box.corp.test").search, ["corp.test"]);
   });
 
-  it("prefers address classes that the host has itself (RFC 6724)", () => {
+  it("prefers addresses in a class for which the host has a local address (RFC 6724)", () => {
     const [six, local, four] = ["2001:db8::1", "fd00::1", "10.0.0.1"];
     assert.deepEqual(
       sortByPreference([six, local, four], () => ["10.0.0.5", "::1"]),

@@ -53,7 +53,7 @@ const REQUESTS: readonly (readonly [
   [200, "GET", `session/info/${UNKNOWN_ID}`],
   [500, "GET", "session/info/x"],
   [200, "GET", "session/node/nobody"],
-  [200, "GET", "session/list?filter=ID+==+x"],
+  [400, "GET", "session/list?filter=ID+==+x"],
   [
     200,
     "PUT",
@@ -116,6 +116,7 @@ const REQUESTS: readonly (readonly [
   [500, "DELETE", "operator/raft/peer?id=nobody"],
   [500, "PUT", "operator/kvorum/server?address=127.0.0.1:1"],
   [500, "PUT", "operator/kvorum/transfer-leader?id=nobody"],
+  [500, "POST", "operator/raft/transfer-leader?id=nobody"],
   [
     200,
     "PUT",
@@ -130,6 +131,8 @@ const REQUESTS: readonly (readonly [
   ],
   [200, "GET", "operator/autopilot/configuration"],
   [200, "GET", "operator/autopilot/health"],
+  [200, "GET", "operator/autopilot/state"],
+  [200, "GET", "operator/usage"],
   [200, "GET", "operator/kvorum/raft"],
   [400, "GET", "operator/kvorum/trace?wait=x"],
   [500, "GET", "operator/keyring?relay-factor=3&local-only=true"],

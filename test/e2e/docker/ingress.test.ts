@@ -31,7 +31,9 @@ function request({ address }: Host, hostname: string): Promise<string> {
   }).then((body) => body.trim());
 }
 
-it("serves routes defined by service labels on a node that runs no tasks", { timeout: 400_000 }, async (t) => {
+it("serves routes defined by service labels on a node that runs no tasks", {
+  timeout: 400_000,
+}, async (t) => {
   const missing = missingForEngine();
   if (missing !== undefined) return cannotRun(t, `${missing} (HTTP routes)`);
   const directory = createTempDirectory("i");

@@ -253,12 +253,12 @@ export class TaskSupervisor implements TaskLifecycle {
     await this.#retry([container], signal, async () => {
       await fileVolumes.write(this.#work, this.#getFields());
       try {
- await driver.prepare(container.work, signal);
- } finally {
-      // Check the sandbox after the image pull, because the engine may have restarted during a long
-      // pull.
- await checkSandbox();
-}
+        await driver.prepare(container.work, signal);
+      } finally {
+        // Check the sandbox after the image pull, because the engine may have restarted during a long
+        // pull.
+        await checkSandbox();
+      }
     });
   }
 

@@ -38,7 +38,9 @@ const FIELDS: Readonly<Record<Outcome, readonly Json[]>> = {
       Networks: [{ Target: "NETWORK", Aliases: ["a"] }],
       EndpointSpec: {
         Mode: "dnsrr",
-        Ports: [{ Name: "p", Protocol: "udp", TargetPort: 1, PublishedPort: 2, PublishMode: "host" }],
+        Ports: [
+          { Name: "p", Protocol: "udp", TargetPort: 1, PublishedPort: 2, PublishMode: "host" },
+        ],
       },
     }),
     ...each((Mode) => ({ Mode }), {
@@ -148,7 +150,9 @@ const FIELDS: Readonly<Record<Outcome, readonly Json[]>> = {
 function contains(actual: unknown, expected: unknown): boolean {
   if (typeof expected !== "object" || expected === null) return actual === expected;
   if (typeof actual !== "object" || actual === null) return false;
-  return Object.entries(expected).every(([key, value]) => contains(Reflect.get(actual, key), value));
+  return Object.entries(expected).every(([key, value]) =>
+    contains(Reflect.get(actual, key), value),
+  );
 }
 
 /**

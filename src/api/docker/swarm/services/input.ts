@@ -88,7 +88,9 @@ export function listIgnoredFields({ TaskTemplate: task }: ServiceSpecInput): rea
   const isSet = {
     "TaskTemplate.PluginSpec": task.PluginSpec !== undefined,
     "TaskTemplate.NetworkAttachmentSpec": task.NetworkAttachmentSpec !== undefined,
-    "Consistency of a mount": mounts.some(({ Consistency = "default" }) => Consistency !== "default"),
+    "Consistency of a mount": mounts.some(
+      ({ Consistency = "default" }) => Consistency !== "default",
+    ),
   };
   return Object.entries(isSet).flatMap(([field, set]) => (set ? [`${field} has no effect`] : []));
 }

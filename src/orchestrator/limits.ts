@@ -54,11 +54,14 @@ export const MAX_LOG_SESSIONS = 100;
  * KiB.
  */
 export const MAX_LOG_BUFFER_BYTES = 1024 * 1024;
+/** Time that a new leader allows nodes for their first poll for routing changes. */
+export const TRAFFIC_FIRST_POLL_MS = 1_000;
 /**
- * A node that has not polled for routing changes for this long is assumed to route no traffic. Live
- * nodes poll again right after each response.
+ * A node that has not polled for routing changes for this long is assumed to route no traffic. A
+ * node programs its kernel between two polls, which can take seconds on a busy host. A node that
+ * fails delays stopping tasks once, by at most this time.
  */
-export const TRAFFIC_POLLER_IDLE_MS = 1_000;
+export const TRAFFIC_POLLER_IDLE_MS = 10_000;
 /**
  * Maximum time that a stopping task waits for nodes to acknowledge the routing change. Healthy
  * nodes respond within milliseconds.

@@ -2,7 +2,7 @@ import { pause } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { newSwarmId, type TrafficChanges, type TrafficRequest } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { TRAFFIC_ACK_TIMEOUT_MS, TRAFFIC_POLLER_IDLE_MS } from "./limits.ts";
+import { TRAFFIC_ACK_TIMEOUT_MS, TRAFFIC_FIRST_POLL_MS, TRAFFIC_POLLER_IDLE_MS } from "./limits.ts";
 import { NodeAddressList } from "./node-addresses.ts";
 import { TrafficTable } from "./traffic-table.ts";
 
@@ -55,7 +55,7 @@ export class RoutingTablePublisher {
    */
   open(): void {
     this.#closed = false;
-    this.#knownAt = this.#context.platform.clock.now() + TRAFFIC_POLLER_IDLE_MS;
+    this.#knownAt = this.#context.platform.clock.now() + TRAFFIC_FIRST_POLL_MS;
   }
 
   /**
@@ -65,6 +65,7 @@ export class RoutingTablePublisher {
   close(): void {
     this.#closed = true;
     this.#term += 1;
+    for (const { gone } of this.#subscribers.values()) gone?.[Symbol.dispose]();
     this.#subscribers.clear();
     wake(this.#nodes);
     wake(this.#tasks);

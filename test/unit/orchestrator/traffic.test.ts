@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RoutingTable } from "../../../src/agent/network/proxy/table.ts";
 import type { TrafficChanges } from "../../../src/model/index.ts";
-import { MAX_TRAFFIC_HISTORY } from "../../../src/orchestrator/limits.ts";
+import { MAX_TRAFFIC_HISTORY, TRAFFIC_POLLER_IDLE_MS } from "../../../src/orchestrator/limits.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/traffic-directory.ts";
 import { TrafficHistory } from "../../../src/orchestrator/traffic-history.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
@@ -155,11 +155,36 @@ describe("RoutingTablePublisher", () => {
       .catch(() => undefined);
     await retired;
     assert.equal(out, true);
+    directory.close();
+  });
 
-    const [, other] = swarm.tasks("web");
-    const late = directory.retire({ taskId: other?.id ?? "", waitMs: 3_000 });
-    await swarm.run(6_000);
-    assert.equal(await late, true, "does not wait for a node that has stopped polling");
+  it("waits for a node that takes seconds to apply an earlier change", async () => {
+    await using swarm = await createPublishedSwarm();
+    const directory = new RoutingTablePublisher(swarm.context);
+    const request = { taskId: swarm.tasks("web")[0]?.id ?? "", waitMs: 5_000 };
+    const poll = (seen: string): Promise<TrafficChanges> =>
+      directory.changes({ nodeId: "n1", seen, busy: [], waitMs: 0 });
+    const earlier = await poll("");
+    await swarm.run(3_000);
+
+    const unacknowledged = directory.retire(request);
+    await swarm.run(3_000);
+    assert.equal(await unacknowledged, false);
+
+    const removal = await poll(earlier.seen);
+    await poll(removal.seen);
+    assert.equal(await directory.retire(request), true);
+    directory.close();
+  });
+
+  it("stops waiting for a node that has stopped polling", async () => {
+    await using swarm = await createPublishedSwarm();
+    const directory = new RoutingTablePublisher(swarm.context);
+    await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 0 });
+    await swarm.run(TRAFFIC_POLLER_IDLE_MS - 1_000);
+    const retired = directory.retire({ taskId: swarm.tasks("web")[0]?.id ?? "", waitMs: 5_000 });
+    await swarm.run(3_000);
+    assert.equal(await retired, true);
     directory.close();
   });
 });

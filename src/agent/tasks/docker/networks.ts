@@ -1,13 +1,13 @@
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NetworkRow } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import type { SharedNetworks, TaskAssignment } from "../interfaces.ts";
-import { LABEL_NETWORK } from "../labels.ts";
+import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import {
   ATTACHABLE_NETWORK_CHECK_INTERVAL_MS,
   ATTACHABLE_NETWORK_RETRY_MS,
@@ -311,8 +311,7 @@ export class EngineNetworks {
   }
 
   /** Removes networks left by this node's previous swarm, whose names or subnets may conflict. */
-  async #removeLeftOvers(): Promise<boolean> {
-    let removed = false;
+  async #removeLeftOvers(): Promise<void> {
     for (const { Id, Labels } of await this.#list(LABEL_NETWORK)) {
       const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
       if (
@@ -322,17 +321,25 @@ export class EngineNetworks {
       )
         continue;
       // Fails while a container uses the network.
-      const { status } = await this.#engine.call({
-        method: "DELETE",
-        path: `/networks/${String(Id)}`,
-      });
-      removed ||= status < 300;
+      await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` });
     }
-    return removed;
+  }
+
+  /**
+   * Rejects with `unavailable`, so that the step is retried, while a deleted network of this name
+   * still has task containers. These are being removed, and the name is free afterwards.
+   */
+  async #checkNameReleased(name: string): Promise<void> {
+    if (!(await this.#list(LABEL_NETWORK)).some(({ Name }) => Name === name)) return;
+    const filters = encodeURIComponent(JSON.stringify({ network: [name], label: [LABEL_TASK_ID] }));
+    const path = `/containers/json?all=1&filters=${filters}`;
+    if ((await this.#engine.list({ method: "GET", path })).length > 0)
+      throw new KvorumError("unavailable", `tasks of an earlier network ${name} are stopping`);
   }
 
   async #create(network: NetworkRow): Promise<LocalNetwork> {
     const { id, spec } = network;
+    await this.#checkNameReleased(spec.Name);
     const resolvers = this.#nameServers(this.#getResolvers(network));
     const body = {
       Name: spec.Name,
@@ -350,7 +357,9 @@ export class EngineNetworks {
       this.#engine.request({ method: "POST", path: "/networks/create", body });
     try {
       await create().catch(async (error: unknown) => {
-        if (!(error instanceof DockerApiError && (await this.#removeLeftOvers()))) throw error;
+        if (!(error instanceof DockerApiError)) throw error;
+        await Promise.allSettled(this.#removals.values());
+        await this.#removeLeftOvers();
         await create();
       });
     } catch (error) {

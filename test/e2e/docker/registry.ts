@@ -8,15 +8,39 @@ const MANIFEST = "application/vnd.docker.distribution.manifest.v2+json";
 const CONFIG = "application/vnd.docker.container.image.v1+json";
 const LAYER = "application/vnd.docker.image.rootfs.diff.tar.gzip";
 
-/** An image registry that serves one image and requires basic authentication. */
+/** An image registry that serves the versions of one image and requires basic authentication. */
 export class Registry implements AsyncDisposable {
-  /** Digest of the image manifest. */
-  readonly digest: string;
+  /** Digest of the manifest that was pushed last, which the tag `latest` refers to. */
+  digest = "";
+  readonly #manifests = new Set<string>();
   readonly #blobs = new Map<string, Buffer>();
   readonly #server: Server;
 
   /** `archive` is the image's root file system, in the format of `docker import`. */
   constructor(archive: string, credentials: string) {
+    this.push(archive);
+    this.#server = createServer((request, response) => {
+      const reference = request.url?.split("/").at(-1) ?? "";
+      const wanted = reference === "latest" ? this.digest : reference;
+      const found = this.#blobs.get(wanted);
+      if (request.headers.authorization !== `Basic ${Buffer.from(credentials).toString("base64")}`)
+        response.writeHead(401, { "WWW-Authenticate": 'Basic realm="test"' }).end();
+      else if (request.url === "/v2/") response.end("{}");
+      else if (found === undefined) response.writeHead(404).end();
+      else {
+        const type = this.#manifests.has(wanted) ? MANIFEST : "application/octet-stream";
+        response.writeHead(200, {
+          "Content-Type": type,
+          "Content-Length": found.length,
+          "Docker-Content-Digest": wanted,
+        });
+        response.end(request.method === "HEAD" ? undefined : found);
+      }
+    });
+  }
+
+  /** Adds a version of the image. Earlier ones remain available by digest. */
+  push(archive: string): void {
     const files = readFileSync(archive);
     const config = {
       architecture: "amd64",
@@ -31,23 +55,7 @@ export class Registry implements AsyncDisposable {
       layers: [this.#add(LAYER, gzipSync(files))],
     };
     this.digest = this.#add(MANIFEST, Buffer.from(JSON.stringify(manifest))).digest;
-    this.#server = createServer((request, response) => {
-      const wanted = request.url?.split("/").at(-1) ?? "";
-      const found = this.#blobs.get(wanted);
-      if (request.headers.authorization !== `Basic ${Buffer.from(credentials).toString("base64")}`)
-        response.writeHead(401, { "WWW-Authenticate": 'Basic realm="test"' }).end();
-      else if (request.url === "/v2/") response.end("{}");
-      else if (found === undefined) response.writeHead(404).end();
-      else {
-        const type = wanted === this.digest ? MANIFEST : "application/octet-stream";
-        response.writeHead(200, {
-          "Content-Type": type,
-          "Content-Length": found.length,
-          "Docker-Content-Digest": wanted,
-        });
-        response.end(request.method === "HEAD" ? undefined : found);
-      }
-    });
+    this.#manifests.add(this.digest);
   }
 
   /** Starts listening and returns the port. */

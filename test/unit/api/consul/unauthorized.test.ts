@@ -18,11 +18,12 @@ const access: AgentAclService = {
   setToken: async () => assert.fail("an unauthorized client set a token"),
 };
 /**
- * Routes that are exempt because they reveal nothing about the agent or because the servers
+ * Routes that are exempt because they reveal at most the version, or because the servers
  * authorize them.
  */
 const OPEN = new Set([
   "GET /v1/agent/journal",
+  "GET /v1/agent/version",
   "GET /v1/agent/connect/ca/roots",
   "POST /v1/agent/connect/authorize",
   "PUT /v1/event/fire/*name",

@@ -153,7 +153,7 @@ export const CONSUL_KEYS = {
 /** Keys of service and check definitions that Kvorum refuses when they are set. */
 export const UNSUPPORTED_DEFINITION_KEYS = [
   ...under("check", "os_service namespace partition"),
-  ...under("service", "namespace partition locality ports"),
+  ...under("service", "namespace partition locality"),
   ...under("service.proxy", "mode transparent_proxy local_service_socket_path"),
 ];
 

@@ -78,7 +78,10 @@ describe("checkRestorable", () => {
   it("rejects a backup only if its version is newer than the oldest server supports", async () => {
     for (const backupVersion of [0, 1, 2]) {
       const chunks = snapshotChunks(createHarnessAtVersion(backupVersion));
-      const archive = { chunks: () => chunks } as unknown as SnapshotArchive;
+      const archive = {
+        header: { stateFormat: 1 },
+        chunks: () => chunks,
+      } as unknown as SnapshotArchive;
       for (const common of [0, 1, 2]) {
         const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);
         await (backupVersion > common

@@ -28,7 +28,7 @@ export interface AclQueryResult {
   readonly names: Readonly<Record<string, string>>;
 }
 
-/** A reference to a policy or role in a request, by ID or, if that is empty, by name. */
+/** A request's reference to a policy or role. The name is used only if the ID is empty. */
 export interface AclLinkInput extends AclLink {
   readonly name: string;
 }
@@ -106,7 +106,7 @@ export interface AclReplicationStatus {
   /** The primary datacenter, or empty if replication is disabled. */
   readonly source: string;
   readonly running: boolean;
-  /** The primary's index up to which each kind of object has been replicated. */
+  /** For each kind of object, the last index that was replicated from the primary datacenter. */
   readonly indexes: { readonly policies: number; readonly roles: number; readonly tokens: number };
   readonly lastSuccess: number;
   readonly lastError: number;

@@ -14,7 +14,10 @@ export interface NodeIdentity {
   readonly datacenter: string;
 }
 
-/** A built-in policy template with its variable. See `acl/templates.ts`. */
+/**
+ * A reference to a built-in policy template, and the value of the template's variable. See
+ * `acl/templates.ts`.
+ */
 export interface TemplatedPolicy {
   readonly templateName: string;
   /** The value of the template's `name` variable, or empty if the template has none. */
@@ -26,9 +29,9 @@ export interface TemplatedPolicy {
 /** A row that may have been restored from a Consul snapshot. */
 export interface ImportedAclRow {
   /**
-   * The hash and creation time that Consul reported for the row. The API keeps returning them so
-   * that tools see no change after a migration, until the row's `modifyIndex` differs from the one
-   * stored here.
+   * The hash and creation time that Consul reported for the row. The API returns these values until
+   * the row is modified, so that tools see no change after a migration. `modifyIndex` identifies
+   * the version of the row that they describe.
    */
   readonly imported?: {
     readonly modifyIndex: number;
@@ -57,8 +60,8 @@ export interface AclTokenRow extends ObjectRow, Grants, ImportedAclRow {
   readonly roles: readonly AclLink[];
   readonly local: boolean;
   /**
-   * The auth method through which a login created this token. Empty if the token was not created by
-   * a login.
+   * The auth method that issued this token at login, or empty if the token did not come from a
+   * login.
    */
   readonly authMethod: string;
   /** Unix time in milliseconds, or `undefined` if the token never expires. */

@@ -2,7 +2,8 @@ import type { JsonObject } from "../lib/util/json.ts";
 import type { Check, ServiceInstance, ServicePort } from "./catalog.ts";
 
 /**
- * A health check definition, as in Consul's check registration API. Empty strings and 0 mean unset.
+ * A health check definition, as in Consul's check registration API. A field is unset if its value
+ * is an empty string or 0.
  */
 export interface CheckDefinition {
   /** For a check nested in a service, this is its `CheckID`. */
@@ -36,7 +37,10 @@ export interface CheckDefinition {
   readonly h2ping?: string;
   /** Defaults to true. */
   readonly h2pingUseTls?: boolean;
-  /** Consecutive failures after which the check is `warning`, until it becomes critical. */
+  /**
+   * The number of consecutive failures after which the status becomes `warning`. The status becomes
+   * `critical` after `failuresBeforeCritical` failures.
+   */
   readonly failuresBeforeWarning?: number;
   readonly dockerContainerId: string;
   readonly shell: string;

@@ -37,10 +37,12 @@ export interface Streams {
  */
 export interface Backend {
   /**
-   * Calls an RPC method. A result that is produced locally is delivered without a promise, either
-   * immediately or when the data changes. Any other result is a promise. The call may throw or
-   * reject, and `await` handles both. Code that wraps a backend must not wrap the result in a
-   * promise, because that slows down reads.
+   * Calls an RPC method. A local result is delivered without a promise, either immediately or when
+   * the data changes. A remote result is a promise. An error may be thrown or returned as a
+   * rejection, and `await` handles both cases.
+   *
+   * A wrapper around a backend must return the result unchanged, because adding a promise slows
+   * down reads.
    */
   call<M extends MethodName>(
     method: M,

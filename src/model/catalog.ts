@@ -38,7 +38,9 @@ export interface ServiceInstance {
     | undefined;
   readonly meta: Readonly<Record<string, string>> | undefined;
   readonly port: number;
-  /** Named ports, if the service has any. `port` is then the default one. */
+  /**
+   * The service's named ports. If this field is set, `port` holds the number of the default port.
+   */
   readonly ports?: readonly ServicePort[];
   readonly socketPath?: string;
   readonly weights: { readonly passing: number; readonly warning: number };

@@ -13,8 +13,8 @@ export interface ObjectRow {
 export type RowInput<Row> = Omit<Row, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
 /**
- * One change in a batch. `seen` is the expected `modifyIndex`: 0 if the row must not exist, or
- * `undefined` for an unconditional write.
+ * One change in a batch. `seen` is the `modifyIndex` that the row must have. Use 0 if the row must
+ * not exist, and `undefined` to write unconditionally.
  */
 export type TableChange<Rows> =
   | { readonly [T in keyof Rows]: PutChange<T, Rows[T]> }[keyof Rows]

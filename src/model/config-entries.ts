@@ -23,8 +23,8 @@ export interface ConfigEntryRows {
 }
 
 /**
- * The ACL rules required to read and write a kind of config entry. `service` refers to the rule for
- * the service that has the same name as the entry.
+ * The permissions needed to read and write one kind of config entry. `service` requires access to
+ * the service that the entry is named after.
  */
 export interface ConfigEntryKind {
   readonly read: "anyone" | "service" | "mesh";
@@ -32,8 +32,8 @@ export interface ConfigEntryKind {
   /** The only valid name, for kinds that have a single entry. */
   readonly onlyName?: string;
   /**
-   * Set if entries of this kind exist to restrict access. Kvorum rejects them, because it would not
-   * enforce the restriction.
+   * Set if the purpose of this kind is to restrict access. Kvorum cannot enforce such a
+   * restriction, so it rejects entries of this kind.
    */
   readonly restrictsAccess?: true;
 }

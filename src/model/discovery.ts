@@ -38,7 +38,10 @@ export interface InstancePage {
 
 /** The origin of a prepared query request. */
 export interface QuerySource {
-  /** Node to sort results by distance from. If empty, the query's own setting applies. */
+  /**
+   * The results are sorted by their distance from this node. If empty, the prepared query's own
+   * setting applies.
+   */
   readonly near: string;
   /** The client's address, used when `near` is `_ip`. */
   readonly ip: string;
@@ -57,8 +60,8 @@ export interface PreparedQueryResult {
 }
 
 /**
- * The result of executing a prepared query. `meta` is the metadata of the read that looked up the
- * query.
+ * The result of executing a prepared query. `meta` is the read metadata from fetching the query's
+ * definition.
  */
 export interface QueryExecution {
   readonly found: PreparedQueryResult;

@@ -1,6 +1,6 @@
 /**
- * Returns the uint64 index of an event list that ends with this ID. As in Consul, it is the XOR of
- * the UUID's two halves, or 1 if the ID is not a UUID.
+ * Returns the uint64 index of an event list, computed from the ID of its last event. As in Consul,
+ * the index is the XOR of the two halves of the UUID. Returns 1 if the ID is not a UUID.
  */
 export function computeEventIndex(id: string): bigint {
   const digits = id.replaceAll("-", "");

@@ -8,9 +8,15 @@ export interface KeyringPoolResponse {
   readonly segment: string;
   /** Messages from members, keyed by member name. */
   readonly messages: Readonly<Record<string, string>>;
-  /** Base64 keys and how many members hold them; filled by `list`. */
+  /**
+   * Maps each base64 key to the number of members that hold it. Only the `list` operation fills
+   * this in.
+   */
   readonly keys: Readonly<Record<string, number>>;
-  /** Base64 primary keys and how many members use them; filled by `list`. */
+  /**
+   * Maps each base64 primary key to the number of members that use it. Only the `list` operation
+   * fills this in.
+   */
   readonly primaryKeys: Readonly<Record<string, number>>;
   readonly nodes: number;
   /** Why the operation failed on some members, or empty on success. */
@@ -18,8 +24,8 @@ export interface KeyringPoolResponse {
 }
 
 /**
- * A cluster member, as known from gossip or, until gossip is available, from the Raft
- * configuration.
+ * A cluster member. The data comes from gossip, or from the Raft configuration while gossip is not
+ * yet available.
  */
 export interface AgentMember {
   readonly name: string;

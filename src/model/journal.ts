@@ -78,7 +78,9 @@ export interface JournalEvent {
 
 /** Parameters for reading a journal. */
 export interface JournalRequest {
-  /** ID of the journal that `after` refers to, or empty for the current one. */
+  /**
+   * The ID of the journal that contains the event `after`. An empty ID selects the current journal.
+   */
   readonly journal: string;
   readonly after: number;
   /** Maximum number of events to return. The newest ones are kept. */
@@ -102,7 +104,10 @@ export interface JournalPage {
    */
   readonly journal: string;
   readonly server: string;
-  /** ID of the latest event, even if it was filtered out. Pass it as `after` to continue. */
+  /**
+   * The ID of the latest event, even if the filter excluded that event. Pass this ID as `after` to
+   * read the next page.
+   */
   readonly last: number;
   /** True if some events since `after` have been evicted, or `after` refers to another journal. */
   readonly hasGap: boolean;

@@ -7,8 +7,8 @@ export interface KvEntry {
   /** Opaque to the store; a full uint64. */
   readonly flags: bigint;
   /**
-   * Number of times the lock has been acquired since the key was last written without a lock.
-   * Serves as the fencing token.
+   * The number of times that the lock has been acquired, which serves as the fencing token. A write
+   * without a lock resets the count.
    */
   readonly lockIndex: number;
   /** The session that holds the lock, or empty if the key is unlocked. */

@@ -45,7 +45,8 @@ export function returns<T>(): ResponseMarker<T> {
 type SchemaMap = Readonly<Record<string, Schema<unknown>>>;
 type Value<S> = S extends Schema<infer T> ? T : never;
 /**
- * The object type that these field schemas decode to. Fields that may be `undefined` are optional.
+ * Infers the decoded object type from a map of field schemas. A field is optional if its value may
+ * be `undefined`.
  */
 type InferFields<M extends SchemaMap> = {
   readonly [K in keyof M as undefined extends Value<M[K]> ? never : K]: Value<M[K]>;

@@ -176,9 +176,9 @@ export const RPC_METHODS = {
   "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
 
   /**
-   * Registers a node, service or checks. During anti-entropy, the node's agent passes removal
-   * cutoffs in `heeds`. The server then skips entries that were deregistered after their cutoff,
-   * and lists them in the response. Without `heeds`, the response is empty.
+   * Registers a node, service or checks. During anti-entropy, the node's agent sends a cutoff time
+   * for each entry in `heeds`. The server skips any entry that was deregistered after its cutoff
+   * time, and returns the IDs of the skipped entries. If `heeds` is absent, the response is empty.
    */
   "Catalog.Register": defineWriteMethod(
     {
@@ -277,9 +277,9 @@ export const RPC_METHODS = {
     { looks: false },
   ),
   /**
-   * Runs a keyring operation on every member of the WAN pool and of all LAN pools or, with
-   * `localOnly`, only the local LAN pool. Failures are reported in each pool's response. `key` is
-   * empty for `list`.
+   * Runs a keyring operation on every member of the WAN pool and of all LAN pools. If `localOnly`
+   * is set, the operation runs only in the local LAN pool. Failures are reported in each pool's
+   * response. `key` is empty for the `list` operation.
    */
   "Operator.Keyring": defineLocalMethod(
     {
@@ -301,16 +301,17 @@ export const RPC_METHODS = {
   "Query.Get": defineReadMethod({ id: text }, returns<PreparedQuery>()),
   "Query.List": defineReadMethod({}, returns<readonly PreparedQuery[]>()),
   /**
-   * Resolves a query by ID or name. `connect` selects Connect-capable instances regardless of the
-   * query's setting. `explain` indicates that the query definition will be returned to the client.
-   * Rejects with `not-found` if there is no such query.
+   * Resolves a prepared query by ID or name. If `connect` is set, Connect-capable instances are
+   * selected even if the query does not request them. The caller sets `explain` if it will return
+   * the query definition to the client. Rejects with `not-found` if the query does not exist.
    */
   "Query.Resolve": defineReadMethod(
     { idOrName: text, connect: flag, explain: optional(flag) },
     returns<ResolvedPreparedQuery>(),
   ),
   /**
-   * Finds the instances for a query from another datacenter, whose template is already rendered.
+   * Finds the instances that match a prepared query sent by another datacenter. The sender has
+   * already rendered the query's template.
    */
   "Query.Instances": defineReadMethod(
     { query: querySchema, connect: flag },
@@ -387,9 +388,9 @@ export const RPC_METHODS = {
   "Workload.List": defineReadMethod({ namespace: text }, returns<NamespaceContents>()),
 
   /**
-   * Handles a cluster-level Docker Engine API request. Agents use this method for reads. They also
-   * use it for writes if the agent or the server is too old to support the control methods. Request
-   * errors are returned in the response.
+   * Handles a cluster-level Docker Engine API request. Agents use this method for reads, and for
+   * writes when the agent or the server is too old to support `CONTROL_METHODS`. If the API request
+   * fails, the error is returned in the response.
    */
   "Swarm.Request": defineWriteMethod({ request: engineRequest }, returns<EngineResponse>()),
   /**
@@ -403,8 +404,8 @@ export const RPC_METHODS = {
    */
   "Swarm.Admit": defineWriteMethod({ admission }, returns<NodeAdmissionResult>()),
   /**
-   * Returns a version identifier of the join token for the node's role, without revealing the
-   * token. When the identifier changes, the node must renew its ACL token.
+   * Returns the version of the join token for the node's role, without revealing the join token.
+   * When this version changes, the node must renew its ACL token.
    */
   "Swarm.JoinVersion": defineReadMethod({ nodeId: text }, returns<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
@@ -420,16 +421,16 @@ export const RPC_METHODS = {
    */
   "Swarm.RenewToken": defineWriteMethod({ nodeId: text }, returns<NodeAccess>()),
   /**
-   * Sends task logs to a log streaming session, blocking to apply backpressure. `isWanted` is false
-   * once the client has disconnected.
+   * Sends task logs to a log streaming session. The call blocks when necessary to apply
+   * backpressure. `isWanted` is false once the client has disconnected.
    */
   "Swarm.TellLogs": defineWriteMethod(
     { nodeId: text, session: text, pieces: list(logChunk) },
     returns<{ readonly isWanted: boolean }>(),
   ),
   /**
-   * Returns the logs that nodes have sent to a session, waiting up to `waitMs` for some. `begin`
-   * creates the session.
+   * Returns the logs that nodes have sent to a session. If there are no logs yet, waits up to
+   * `waitMs`. The caller sets `begin` to create the session.
    */
   "Swarm.TakeLogs": defineWriteMethod(
     { session: text, begin: flag, waitMs: finite },
@@ -466,8 +467,8 @@ export const RPC_METHODS = {
   ),
   /**
    * Returns the tasks assigned to a node. The node sets `changesOnly` if it already has the
-   * assignments as of `minIndex`. To request a delta, it sets `held` to the secrets, configs and
-   * networks that it already has.
+   * assignments as of `minIndex`. To request a delta, the node lists the secrets, configs and
+   * networks that it already has in `held`.
    */
   "Swarm.Assignments": defineReadMethod(
     { nodeId: text, changesOnly: optional(flag), held: optional(list(text)) },
@@ -518,9 +519,9 @@ export const RPC_METHODS = {
     timeoutMs: STATUS_TIMEOUT_MS,
   }),
   /**
-   * Requests a time-limited promise from a server with an empty log that it will bootstrap a
-   * cluster only with exactly these servers. Returns an empty string if the server accepts, or the
-   * reason if it declines.
+   * Requests a time-limited promise from a server whose log is empty. The server promises not to
+   * bootstrap a cluster with any set of servers other than `servers`. Returns an empty string if
+   * the server accepts, or the reason if it declines.
    */
   "Status.Pledge": defineLocalMethod({ founder: text, servers: list(text) }, returns<string>(), {
     looks: false,
@@ -563,8 +564,9 @@ export const RPC_METHODS = {
   ),
   "Operator.RaftConfiguration": defineLeaderReadMethod(returns<RaftConfigurationInfo>()),
   /**
-   * Removes a server by `address` if it is set, and otherwise by `id`. `byAddress` selects the mode
-   * when both are empty. Rejects with `unknown-server` if there is no match.
+   * Removes a server by `address` if an address is set, and otherwise by `id`. If both are empty,
+   * `byAddress` determines which of the two is looked up. Rejects with `unknown-server` if no
+   * server matches.
    */
   "Operator.RaftRemovePeer": defineWriteMethod(
     { id: text, address: text, byAddress: optional(flag) },

@@ -11,8 +11,8 @@ export interface AdvertisedAddresses {
 /**
  * Returns a node's addresses. `useWan` selects the WAN addresses for a caller in another datacenter
  * (`translate_wan_addrs`). If the node has no tagged WAN address for an IP family, the tagged LAN
- * address is used. A tagged address that exists is used even if it is empty. This matches Consul
- * 1.8.7 for both HTTP and DNS.
+ * address is used. There is no fallback for a tag that is present but has an empty address. This
+ * behavior matches Consul 1.8.7 for both HTTP and DNS.
  */
 export function getNodeAddresses(
   { address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">,

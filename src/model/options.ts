@@ -8,8 +8,8 @@ export interface ReadOptions {
   readonly token: string;
   readonly consistency: Consistency;
   /**
-   * Maximum staleness of a `stale` read before it is forwarded to the leader, or `undefined` for no
-   * limit.
+   * A server forwards a `stale` read to the leader if the server's data is older than this limit.
+   * `undefined` means no limit.
    */
   readonly maxStaleMs: number | undefined;
   /**

@@ -1,11 +1,11 @@
 /**
- * Timestamps, in Unix milliseconds, that stop an agent from recreating deregistered catalog
- * entries. The server skips the agent's write of an entry that was deregistered after the entry's
- * cutoff.
+ * Cutoff times, in Unix milliseconds, that stop an agent from recreating deregistered catalog
+ * entries. The agent sends one cutoff with each entry that it writes. The server skips the entry if
+ * it was deregistered after that cutoff.
  *
- * For an entry that it has already synced, the agent sends 0, so any deregistration blocks the
- * write. For a newly registered entry, the agent sends `IGNORE_REMOVALS_CUTOFF`, so the write is
- * never blocked.
+ * The cutoff is 0 for an entry that the agent has already synced, so any deregistration blocks the
+ * write. The cutoff is `IGNORE_REMOVALS_CUTOFF` for a newly registered entry, so the write is never
+ * blocked.
  */
 export interface RemovalCutoffs extends Times {
   /**
@@ -26,9 +26,10 @@ interface Times {
 export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
 
 /**
- * Converts an agent's cutoff timestamps to the leader's clock, which is used for deregistration
- * times. This cancels out clock skew between the two. `sentAt` is the agent's time when it sent the
- * request (older agents omit it), and `now` is the leader's current time.
+ * Converts cutoff timestamps from the agent's clock to the leader's clock. Deregistration times
+ * come from the leader's clock, so the conversion keeps clock skew from affecting the comparison.
+ * `sentAt` is the agent's time when it sent the request, and older agents omit it. `now` is the
+ * leader's current time.
  */
 export function translateCutoffs(
   cutoffs: RemovalCutoffs,

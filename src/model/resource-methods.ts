@@ -37,9 +37,9 @@ const deleteOptions = record<ResourceDeleteOptions>({
 /** The RPC methods behind the Kubernetes API. Older servers reject them with `not-found`. */
 export const RESOURCE_METHODS = {
   /**
-   * Enables the Kubernetes API and returns the administrator's bearer token. The token is empty if
-   * ACLs deny by default, because clients then use their ACL tokens. `rotate` generates a new
-   * bearer token.
+   * Enables the Kubernetes API and returns the administrator's bearer token. If ACLs deny by
+   * default, clients authenticate with their ACL tokens, so the returned bearer token is empty. Set
+   * `rotate` to generate a new bearer token.
    */
   "Kubernetes.Enable": defineWriteMethod({ rotate: flag }, returns<{ readonly token: string }>()),
   /**

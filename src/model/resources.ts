@@ -63,7 +63,10 @@ export function putResource(object: AnyObject, seen: number): PutChange<"resourc
   return { table: "resources", seen, put: { id: getResourceId(object), object } };
 }
 
-/** Returns the change that removes a row, unless it has been modified since it was read. */
+/**
+ * Returns a table change that deletes a row. The deletion applies only if the row has not been
+ * modified since the caller read it.
+ */
 export function deleteResource({ id, modifyIndex }: ResourceRow): DeleteChange<"resources"> {
   return { table: "resources", seen: modifyIndex, delete: id };
 }

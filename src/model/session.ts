@@ -22,8 +22,8 @@ export interface Session {
     | readonly { readonly id: string; readonly namespace: string }[]
     | undefined;
   /**
-   * Legacy check list from older clients. It acts like `nodeChecks` and is returned only if it was
-   * set.
+   * The legacy list of checks that older clients send. The list has the same effect as
+   * `nodeChecks`. Responses include it only if the client set it.
    */
   readonly checks?: readonly string[];
   readonly createIndex: number;

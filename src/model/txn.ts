@@ -27,8 +27,8 @@ export type TxnOp =
       readonly index: number;
     }
   /**
-   * An invalid operation, such as one with an unknown verb. It fails the transaction at its
-   * position, with the message in `what`.
+   * An invalid operation, such as one with an unknown verb. The transaction fails when it reaches
+   * this operation, and `what` holds the error message.
    */
   | { readonly kind: "refused"; readonly what: string };
 

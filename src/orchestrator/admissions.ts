@@ -39,8 +39,8 @@ export class NodeAdmissionQueue {
   #writing = false;
 
   /**
-   * `writes` serializes admissions with other write requests, so each is validated against the
-   * current store.
+   * The `writes` queue serializes admissions with other write requests, so that every admission is
+   * validated against the current state of the store.
    */
   constructor(context: OrchestratorContext, writes: Pick<SerialQueue, "run">) {
     this.#context = context;
@@ -117,8 +117,9 @@ export class NodeAdmissionQueue {
 }
 
 /**
- * Admits one agent as a node, or returns its existing node. Rejects with `permission-denied` if the
- * secret is wrong or the node was removed, and with `unavailable` if the cluster is not ready.
+ * Admits an agent to the cluster as a new node, or returns the agent's existing node. Rejects with
+ * `permission-denied` if the join secret is wrong or the node was removed, and with `unavailable`
+ * if the cluster is not ready.
  */
 export function admitNode(
   context: OrchestratorContext,
@@ -223,7 +224,7 @@ function getMemberIdentity(
 
 /**
  * Throws `unavailable` unless the agent is a Raft voter. Any node can claim to be a server in
- * gossip, but only one with a manager certificate becomes a voter.
+ * gossip, but a node needs a manager certificate to become a voter.
  */
 function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRequest): void {
   if (context.members().some(({ id, voter }) => id === agentId && voter)) return;
@@ -280,7 +281,8 @@ function newNode(
 }
 
 /**
- * Resets a `leaving` or `stopped` node status, because the agent has restarted since announcing it.
+ * Returns the node's status, reset to `unknown` if it was `leaving` or `stopped`. Those two
+ * statuses are outdated once the agent has restarted.
  */
 function resetNodeStatus({ status }: NodeRow): NodeRow["status"] {
   const code = getNodeStatusCode(status);

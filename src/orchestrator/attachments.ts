@@ -59,7 +59,10 @@ export class NetworkAttachmentManager {
     }
   }
 
-  /** Returns the node's own IPv4 address on any overlay network, allocating it if necessary. */
+  /**
+   * Returns the node's own IPv4 address on the specified overlay network. Allocates an address if
+   * the node has none.
+   */
   async #attachNode(nodeId: string, { id, containers = [] }: NetworkRow): Promise<string> {
     const existing = containers.find((one) => one.isNode && one.nodeId === nodeId);
     if (existing !== undefined) return existing.address;

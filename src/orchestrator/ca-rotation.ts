@@ -40,8 +40,9 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
 }
 
 /**
- * Returns whether all nodes use the new CA. Offline nodes must return or be removed first, or their
- * certificates would no longer be trusted.
+ * Reports whether all nodes have certificates from the new CA. An offline node blocks the rotation
+ * until it returns or is removed, because completing the rotation would make its certificate
+ * untrusted.
  */
 function isRotationComplete({ cluster, nodes }: SwarmView): boolean {
   if (cluster?.rotation === undefined) return false;

@@ -114,7 +114,10 @@ function getEventState({ status }: NodeRow): string {
   return status.state === "disconnected" ? "down" : status.state;
 }
 
-/** Returns the `.old` and `.new` attributes of a changed value, omitting an empty one. */
+/**
+ * Returns the event attributes `NAME.old` and `NAME.new` for a value that has changed. An attribute
+ * is omitted if its value is empty.
+ */
 function changed(name: string, old = "", now = ""): Attributes {
   if (old === now) return {};
   return {

@@ -7,8 +7,9 @@ export const PLAN_CLOCK_CHECK_STEPS = 16;
  */
 export const MAX_PLAN_CHANGES = 500;
 /**
- * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The rest share
- * a prefix of `SHARED_ID_PREFIX_LENGTH` characters and keep 113 random bits.
+ * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
+ * remaining tasks share a prefix of `SHARED_ID_PREFIX_LENGTH` characters and still have 113 random
+ * bits.
  */
 export const FULLY_RANDOM_TASK_IDS = 20;
 export const SHARED_ID_PREFIX_LENGTH = 3;
@@ -20,15 +21,16 @@ export const PLAN_RETRY_MS = 500;
  */
 export const MEMBER_RESCAN_MIN_INTERVAL_MS = 100;
 /**
- * The rescan interval is at least this multiple of the time it took to list the members, because a
- * pool of thousands changes constantly. It is capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`, since a
- * slow listing may only mean that the machine was busy.
+ * Throttles member rescans, because a pool of thousands of members changes constantly. The rescan
+ * interval is at least this factor times the duration of the last member listing. The interval is
+ * capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`, since a listing may be slow only because the machine
+ * was busy.
  */
 export const MEMBER_RESCAN_THROTTLE_FACTOR = 20;
 export const MEMBER_RESCAN_MAX_INTERVAL_MS = 500;
 /**
- * Maximum attempts to merge a node's report with concurrently changed rows before the node must
- * resend it.
+ * Maximum number of attempts to write a node's report when it conflicts with concurrent writes. If
+ * all attempts fail, the node must resend the report.
  */
 export const MAX_REPORT_ATTEMPTS = 8;
 /** Maximum statuses per log entry, at a few hundred bytes each. A single report may exceed this. */
@@ -37,7 +39,10 @@ export const MAX_REPORTED_STATUSES = 1_000;
  * Maximum queued reports. Each node sends one at a time, so this is the node count plus headroom.
  */
 export const MAX_WAITING_REPORTS = 16_384;
-/** Maximum queued join requests (further agents retry), and maximum admissions per log entry. */
+/**
+ * Maximum number of queued join requests, and maximum number of admissions per log entry. If the
+ * queue is full, joining agents must retry.
+ */
 export const MAX_WAITING_ADMISSIONS = 16_384;
 export const MAX_ADMISSION_BATCH = 200;
 /**
@@ -57,9 +62,9 @@ export const MAX_LOG_BUFFER_BYTES = 1024 * 1024;
 /** Time that a new leader allows nodes for their first poll for routing changes. */
 export const TRAFFIC_FIRST_POLL_MS = 1_000;
 /**
- * A node that has not polled for routing changes for this long is assumed to route no traffic. A
- * node programs its kernel between two polls, which can take seconds on a busy host. A node that
- * fails delays stopping tasks once, by at most this time.
+ * If a node has not polled for routing changes for this long, the leader assumes that it routes no
+ * traffic. The timeout is long because a node updates its kernel state between polls, which can
+ * take seconds on a busy host. A failed node delays task shutdowns only once, by at most this time.
  */
 export const TRAFFIC_POLLER_IDLE_MS = 10_000;
 /**

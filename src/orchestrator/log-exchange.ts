@@ -38,8 +38,9 @@ export class LogExchange {
   }
 
   /**
-   * Returns buffered chunks, waiting up to `waitMs` for some. `begin` opens the session. Rejects
-   * with `unavailable` if the session is unknown to this leader or has ended.
+   * Returns the buffered log chunks. If there are none, waits up to `waitMs` for a chunk to arrive.
+   * If `begin` is true, opens the session first. Rejects with `unavailable` if the session is
+   * unknown to this leader or has ended.
    */
   async take({
     session: id,

@@ -47,7 +47,7 @@ export class NodeWatch implements Disposable {
     if (before !== undefined && !(this.#membersChanged && this.#pauseMs <= 0)) {
       // The timer may fire slightly early. Re-arm it, or the change would never be handled.
       if (this.#membersChanged) this.#schedulePoll();
-      // An agent that just joined is not in the cached member list yet.
+      // Skip nodes whose agent has just joined and is not in the cached member list yet.
       const isListed = (node: NodeRow): boolean =>
         !this.#membersChanged || this.#members.has(node.agentId);
       return [...diffTrees(before, nodes)].flatMap(({ after }) =>

@@ -56,7 +56,10 @@ export function createOrchestrator(
   const logs = new LogExchange(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const traffic = new RoutingTablePublisher(context);
-  /** The latest term in which this server has applied all earlier writes and the swarm exists. */
+  /**
+   * The latest leadership term in which this server became ready. The server is ready once it has
+   * applied all earlier writes and the swarm exists.
+   */
   let readyTerm: Scope | undefined;
   /**
    * Rejects calls until the leader is ready, since it could otherwise serve stale state. The

@@ -23,7 +23,10 @@ export function isRoutable(task: TaskRow | undefined): boolean {
   return task !== undefined && isTaskReady(task) && shouldTaskRun(task);
 }
 
-/** Returns a task's entry for its service, or `undefined` if it must not receive traffic. */
+/**
+ * Returns the routing table entry for a task as a backend of its service, or `undefined` if the
+ * task must not receive traffic.
+ */
 export function toServiceBackend(view: SwarmView, task: TaskRow): TrafficTask | undefined {
   const node = isRoutable(task) ? findReachableNode(view, task) : undefined;
   return (

@@ -25,7 +25,7 @@ export class RoutingTablePublisher {
   readonly #context: OrchestratorContext;
   readonly #table = new TrafficTable();
   readonly #addresses = new NodeAddressList();
-  /** Digest of the node addresses when waiting nodes were last woken. */
+  /** The digest that the node address list had when the long-polling nodes were last notified. */
   #announcedDigest = "";
   readonly #subscribers = new Map<string, Subscriber>();
   /**

@@ -11,7 +11,7 @@ interface Change {
 export class TrafficHistory {
   readonly #changes: Change[] = [];
   #version = 1;
-  /** Changes up to this version have been discarded. */
+  /** The newest version whose changes have been discarded from the history. */
   #trimmedVersion = 0;
 
   get version(): number {

@@ -79,8 +79,8 @@ export class TrafficTable {
     ))
       this.#readService(view, key);
     this.#applyEndpointChanges(before, view);
-    // On the first call, tasks were loaded with their services. Scanning them again would block a
-    // new leader for seconds.
+    // Skip the task scan on the first call, because the tasks were just loaded together with their
+    // services. Scanning them again would block a new leader for seconds.
     if (before !== undefined) this.#applyTaskChanges(before, view);
     this.#commit();
   }

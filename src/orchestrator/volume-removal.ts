@@ -22,8 +22,8 @@ export async function deleteRemovedVolumes(
 }
 
 /**
- * Deletes volumes that are marked for removal if no node exists that could delete their data. Runs
- * until the leadership term ends.
+ * Deletes a volume that is marked for removal when the cluster no longer has a node that could
+ * delete the volume's data. Runs until the leadership term ends.
  */
 export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope): void {
   const { clock } = context.platform;

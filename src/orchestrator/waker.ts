@@ -10,7 +10,10 @@ export class Waker {
     this.#clock = clock;
   }
 
-  /** Wakes the sleeper. If none is sleeping, the next sleep returns immediately. */
+  /**
+   * Interrupts the current `sleep` call. If no call is in progress, the next call returns
+   * immediately.
+   */
   readonly call = (): void => {
     this.#called = true;
     this.#resume?.();

@@ -26,7 +26,10 @@ class CertificateWorld {
   isManagerUp = true;
   issued = 0;
   #identity: AgentIdentity | undefined;
-  /** Signing runs on real threads, so pause virtual time until signing completes. */
+  /**
+   * The pending signing operation. Signing runs on real threads, so virtual time is paused until it
+   * completes.
+   */
   #signing: Promise<unknown> | undefined;
 
   private constructor(lifetimeMs: number) {
@@ -104,7 +107,7 @@ class CertificateWorld {
 }
 
 describe("certificates in virtual time", () => {
-  it("are renewed at half their lifetime and use a changed --cert-expiry from the next renewal", async () => {
+  it("are renewed at half their lifetime, and a change to --cert-expiry applies at the next renewal", async () => {
     const world = await CertificateWorld.start(4 * HOUR_MS);
     world.lifetimeMs = HOUR_MS;
     for (const [minutes, issued] of [

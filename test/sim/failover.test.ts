@@ -3,7 +3,7 @@ import { it } from "node:test";
 import { NO_FAULTS } from "./fault-profile.ts";
 import { ServerWorld } from "./server/server-world.ts";
 
-/** Seeds in which the servers run an orchestrator. */
+/** Seeds for which the simulation enables the orchestrator. */
 const SEEDS = [8, 12, 13];
 
 for (const seed of SEEDS) {

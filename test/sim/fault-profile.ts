@@ -9,7 +9,7 @@ export interface FaultProfile {
   readonly latencyMs: readonly [number, number];
   /** Fraction of messages lost. On streams, loss appears as retransmission delay. */
   readonly lossRate: number;
-  /** Fractions of datagrams that are duplicated or reordered. */
+  /** The fraction of datagrams that are duplicated, and the fraction that are reordered. */
   readonly duplicateRate: number;
   readonly reorderRate: number;
   /** Interval between connection resets. */
@@ -36,7 +36,10 @@ export interface FaultProfile {
   readonly wallStepMs: number;
   /** Latency range of a synced write. */
   readonly syncMs: readonly [number, number];
-  /** Interval between slow-disk periods, and the added write latency. */
+  /**
+   * The interval between periods in which a disk is slow, and the latency that is added to writes
+   * during such a period.
+   */
   readonly slowDiskEveryMs: number;
   readonly slowDiskMs: readonly [number, number];
   /** Interval and duration of full-disk periods. */

@@ -7,7 +7,10 @@ import { firstFailure } from "./first-failure.ts";
 import type { Tamper } from "./platform/raft-transport.ts";
 import { RaftWorld, type RaftWorldOptions } from "./raft/raft-world.ts";
 
-/** An injected bug and the invariants that may detect it. Verifies that the checkers can fail. */
+/**
+ * An injected bug and the invariants that may detect it. The tests inject bugs to verify that the
+ * checkers report real violations.
+ */
 interface InjectedBug {
   readonly bug: string;
   readonly caughtBy: RegExp;

@@ -5,9 +5,12 @@ import { replayCommand, runSeed, type SeedRun, serversFor, type WorldKind } from
 
 /** Fault injection time per seed. Many short runs cover more scenarios than a few long ones. */
 const STORM_MS = 4_000;
-/** Seeds per simulation. Full servers take several times as long as Raft alone. */
+/**
+ * The number of seeds that each simulation runs. The full-server simulation runs fewer seeds
+ * because it is several times slower than the Raft-only simulation.
+ */
 const SEEDS: { readonly [W in WorldKind]: number } = { raft: 150, server: 20 };
-/** Seeds per test, to keep the report short. */
+/** The number of seeds that one test runs. Grouping seeds keeps the test report short. */
 const BATCH = 10;
 
 /**

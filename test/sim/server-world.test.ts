@@ -5,7 +5,7 @@ seedTests("server", [
   // An overwritten entry contained the same command as the committed entry at its index. The
   // committed entry had already been compacted.
   { seed: 50_727, servers: 3, stormMs: 8_000 },
-  // A removal request sent to a stopping server was wrongly counted as successful, so the server to
-  // be removed was wiped.
+  // The simulation sent a removal request to a server that was stopping, and wrongly counted the
+  // request as successful. It then wiped a server that had not been removed.
   { seed: 51_136, servers: 3, stormMs: 8_000 },
 ]);

@@ -32,8 +32,8 @@ export interface SimCall<T> {
 }
 
 /**
- * Simulates a call from a local client, over a link that fails only if the server dies. Never
- * rejects.
+ * Simulates a call from a client on the server's host. The connection fails only if the server
+ * dies. The returned promise never rejects.
  */
 export function simulateCall<T>(scheduler: Scheduler, call: SimCall<T>): Promise<SimCallResult<T>> {
   const { process, latencyMs } = call;

@@ -152,7 +152,7 @@ export class LocalAgent implements AsyncDisposable {
 
   /**
    * Loads the configured and persisted registrations, then starts anti-entropy. Rejects with a
-   * `config` error if a definition has an error that would also stop Consul from starting.
+   * `config` error if a definition has a fatal error. The same errors are fatal in Consul.
    */
   static async start(options: LocalAgentOptions): Promise<LocalAgent> {
     const agent = new LocalAgent(options);
@@ -288,8 +288,9 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /**
-   * Handles a report that a service (or a check, if `serviceId` is empty) was removed from the
-   * catalog. The next sync determines whether the removal applies to the local registration.
+   * Handles a report that a service was removed from the catalog, or that a check was removed if
+   * `serviceId` is empty. The next sync determines whether the agent must also delete its local
+   * registration.
    */
   verifyRemoval(target: { readonly serviceId: string; readonly checkId: string }): void {
     this.#local.verifyRemoval(target);
@@ -309,7 +310,7 @@ export class LocalAgent implements AsyncDisposable {
     return this.#sync.state;
   }
 
-  /** The service and check counts that `info` reports. */
+  /** Returns the numbers of services and checks, for the `info` command. */
   get counts(): {
     readonly services: number;
     readonly checks: number;
@@ -378,7 +379,10 @@ export class LocalAgent implements AsyncDisposable {
   }
 }
 
-/** Adds zero Raft indexes, which filters expect but local entries do not have. */
+/**
+ * Returns a copy of a local entry with `createIndex` and `modifyIndex` set to 0. Filters expect
+ * these fields, but local entries do not have them.
+ */
 function withZeroIndexes<T extends object>(
   row: T,
 ): T & { readonly createIndex: number; readonly modifyIndex: number } {

@@ -27,8 +27,8 @@ export interface AntiEntropyOptions {
   readonly members: () => number;
   readonly intervalMs: number;
   /**
-   * Returns the token for services and checks that were registered without a token. An empty result
-   * means that the agent token is used.
+   * Returns the ACL token to use when a service or check was registered without one. If the result
+   * is empty, the agent token is used.
    */
   readonly serviceToken: (
     registering?: { readonly serviceId: string } | { readonly checkId: string },
@@ -70,8 +70,8 @@ export class AntiEntropy implements Disposable {
   /** Whether a full sync became due during the current sync. */
   #fullDue = false;
   /**
-   * Whether a server joined or a leader was elected during the current sync. If so, the sync may
-   * have read outdated catalog data.
+   * Whether a server joined or a leader was elected while the current sync was running. In that
+   * case, the sync may have read outdated data from the catalog.
    */
   #serverUpDuringSync = false;
   /**
@@ -139,7 +139,7 @@ export class AntiEntropy implements Disposable {
     this.#serverUpDuringSync = false;
     const ended = run().catch((error: unknown) => {
       crashOnBug(error);
-      // Unwritten entries stay out of sync until the next full sync.
+      // Entries that the failed sync did not write stay out of sync until the next full sync.
       if (!this.#stopped)
         this.#options.logger.error("Failed to sync with the catalog", {
           state: this.#state,
@@ -334,8 +334,8 @@ export class AntiEntropy implements Disposable {
       return undefined;
     });
     if (removed === undefined) return this.#rewriteLostService(value.serviceId);
-    // The service was removed from the catalog. Register the service again, because the server's
-    // response to that request indicates whether the agent must also delete its local registration.
+    // The check's service was removed from the catalog. Send the service's registration again. The
+    // server's response indicates whether the agent must also delete the service locally.
     if (removed.services.includes(value.serviceId))
       return this.#options.local.verifyRemoval({ serviceId: value.serviceId, checkId: "" });
     await this.#handleCheckResult(entry, removed);

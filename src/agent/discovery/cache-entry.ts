@@ -14,8 +14,9 @@ import {
 } from "./limits.ts";
 
 /**
- * The cacheable RPC methods. The first three are refreshed with blocking queries. The others are
- * refetched when they exceed the caller's maximum age.
+ * The RPC methods whose responses can be cached. Responses of the methods in `REFRESHED_METHODS`
+ * are refreshed with blocking queries. Any other response is fetched again when it is older than
+ * the caller allows.
  */
 export type CachedMethod =
   | "Catalog.Services"
@@ -41,7 +42,7 @@ export interface CacheEntryOptions {
 }
 
 interface CacheAcl {
-  /** Returns the token for requests that carry none. */
+  /** Returns the ACL token to use for requests that do not specify a token. */
   readonly defaultToken: () => string;
   /** How long a response may be served before the servers must authorize its token again. */
   readonly tokenTtlMs: number;
@@ -65,7 +66,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   index = 0;
   /** Time at which the response arrived. */
   fetchedAt = 0;
-  /** Time of the first consecutive failure, or `undefined` if the last query succeeded. */
+  /** The time at which queries started to fail, or `undefined` if the last query succeeded. */
   #failingSince: number | undefined;
   readonly #method: M;
   readonly #request: MethodRequest<M>;
@@ -83,7 +84,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   #authorizedAt = 0;
   /** Whether the next query must return immediately, with the token's current permissions. */
   #mustReauthorize = false;
-  /** Identifies the latest query. The outcome of an earlier one is ignored. */
+  /** The sequence number of the latest query. Results of earlier queries are ignored. */
   #queryNumber = 0;
 
   constructor(
@@ -182,8 +183,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   }
 
   /**
-   * Handles a wait timeout: settles with the cached response regardless of its index, or waits for
-   * the in-flight query if nothing is cached.
+   * Handles a waiter's timeout. If a response is cached, the waiter receives it regardless of its
+   * index. Otherwise the waiter keeps waiting for the in-flight query.
    */
   #onWaitTimeout(waiter: Waiter): void {
     if (this.response !== undefined) waiter.settle(undefined);

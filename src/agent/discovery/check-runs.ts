@@ -30,7 +30,8 @@ export class CheckRuns implements Disposable {
 
   /** Starts or restarts a check. `remainingMs` is the time left on a TTL check. */
   start(id: string, serviceId: string, definition: CheckDefinition, remainingMs?: number): void {
-    if (this.#closed) return; // a reload may still be under way when the agent stops
+    // A configuration reload can call this method after the agent has stopped.
+    if (this.#closed) return;
     this.stop(id);
     const kind = getCheckKind(definition);
     const own = definition.outputMaxBytes;
@@ -67,7 +68,8 @@ export class CheckRuns implements Disposable {
   }
 
   /**
-   * Returns the checks whose service is deregistered once they have been critical for `afterMs`.
+   * Returns the checks that set `deregister_critical_service_after`. If such a check stays critical
+   * for `afterMs`, its service is deregistered.
    */
   reapable(): readonly { readonly id: string; readonly afterMs: number }[] {
     return [...this.#runs].flatMap(([id, { definition }]) => {
@@ -87,7 +89,10 @@ export class CheckRuns implements Disposable {
   }
 }
 
-/** Applies a check's `tls_server_name` to the TLS identity that it connects with. */
+/**
+ * Returns the dependencies with the TLS server name set to the check's `tls_server_name`, if the
+ * check has one.
+ */
 function withServerName(
   dependencies: CheckDependencies,
   { tlsServerName }: CheckDefinition,

@@ -5,7 +5,7 @@ import type { Backend } from "../../model/index.ts";
 
 export interface CoordinateReporterOptions {
   readonly nodeName: string;
-  /** Returns this node's coordinate in the LAN pool. */
+  /** Returns this node's network coordinate in the LAN gossip pool. */
   readonly coordinate: () => Coordinate | undefined;
   /** Returns the size of the LAN pool. */
   readonly members: () => number;

@@ -20,9 +20,9 @@ export class ScriptsDisabledError extends KvorumError {
 export interface DefinitionFailure {
   readonly message: string;
   /**
-   * Whether the error aborts agent startup. As in Consul, startup continues after an unusable
-   * address, an invalid status, or a check that refers to an unknown service. Such a service may
-   * still be restored from disk.
+   * Whether the error aborts agent startup. As in Consul, an unusable address or an invalid status
+   * is not fatal. A check that refers to an unknown service is not fatal either, because the
+   * service may later be restored from disk.
    */
   readonly isFatal: boolean;
 }

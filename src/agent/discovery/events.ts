@@ -36,7 +36,7 @@ export interface UserEventsOptions {
 
 interface FireEventRequest
   extends Pick<UserEventBody, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
-  /** Empty for the local datacenter. */
+  /** The target datacenter, or an empty string for the local datacenter. */
   readonly datacenter: string;
   readonly token: string;
 }
@@ -106,7 +106,7 @@ export class UserEvents {
 
   /** Calls `run` once, after the next event for this agent has been buffered. */
   onNext(run: () => void): Disposable {
-    const wake = (): void => run(); // wrapped so that one callback can be registered twice
+    const wake = (): void => run(); // The wrapper lets the set hold the same callback twice.
     this.#waiting.add(wake);
     return { [Symbol.dispose]: () => void this.#waiting.delete(wake) };
   }

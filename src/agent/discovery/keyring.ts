@@ -68,8 +68,9 @@ function run(
   { operation, key, relayFactor }: KeyringQuery,
 ): Promise<KeyQueryResult> {
   const options = { relayFactor };
-  // The query can only be sent with a key of a valid size. Without gossip encryption, members
-  // return the same error for every key, so an invalid key can be replaced with a placeholder.
+  // A keyring query can only be sent with a key of a valid size. If gossip encryption is off,
+  // members return the same error for every key. Replacing an invalid key with a placeholder
+  // therefore does not change their response.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
   switch (operation) {
     case "list":

@@ -24,8 +24,8 @@ export const NETWORK_CHECK_CONCURRENCY = 256;
  */
 export const SCRIPT_CHECK_CONCURRENCY = 32;
 /**
- * A check that runs longer than this releases its concurrency slot, so that slow checks cannot
- * block others. With 32 slots, at least 128 scripts can start per second.
+ * Maximum time for which a check counts toward the concurrency limit, so that slow checks cannot
+ * block other checks. With a limit of 32, at least 128 scripts can start per second.
  */
 export const CHECK_SLOT_TIMEOUT_MS = 250;
 /** Maximum number of concurrent catalog writes. */
@@ -50,9 +50,9 @@ export const NO_SERVER_RETRY_DELAY_MS = 3_000;
  */
 export const SERVER_JOIN_SYNC_JITTER_MS = 3_000;
 /**
- * After a server joins, agents spread their syncs over a window of at most this duration per pool
- * member. Small pools thus get a short window, which is safe because a server easily handles 100
- * agents per second.
+ * After a server joins, each agent delays its sync by a random time. The maximum delay is at most
+ * this value times the number of pool members. The short delay in a small pool is safe, because a
+ * server easily handles 100 agents per second.
  */
 export const SYNC_JITTER_PER_MEMBER_MS = 10;
 /**
@@ -88,7 +88,10 @@ export const DOCKER_STREAM_MAX_BYTES = 1024 * 1024;
  * Maximum number of entries in the agent's cache. Each one holds a blocking query open on a server.
  */
 export const CACHE_ENTRIES_MAX = 1024;
-/** Estimated memory of all entries in the agent's cache, including their keys and JSON text. */
+/**
+ * Limit on the estimated memory of all entries in the agent's cache, including their keys and JSON
+ * text.
+ */
 export const CACHE_MAX_BYTES = 128 * 1024 * 1024;
 /**
  * How long a cache hit waits for the servers to reauthorize its ACL token before the cached

@@ -17,13 +17,12 @@ interface Entry<T> {
   /** Whether the catalog's copy matches the local one. */
   readonly inSync: boolean;
   /**
-   * The time after which a catalog deregistration applies to this entry (see `RemovalCutoffs`). If
-   * the entry was deregistered after this time, the agent deletes the entry locally instead of
-   * registering it again.
+   * The cutoff time for catalog deregistrations (see `RemovalCutoffs`). If the entry was
+   * deregistered from the catalog after this time, the agent deletes it locally and does not
+   * register it again.
    *
-   * For a new entry no deregistration applies, and for a synced entry every deregistration applies.
-   * The value is a real timestamp only if the entry was restored from disk or a catalog write got
-   * no response.
+   * A new entry ignores all deregistrations, and a synced entry honors all of them. The value is a
+   * real timestamp only if the entry was restored from disk or if a catalog write got no response.
    */
   readonly heeds: number;
   /** Unix time in milliseconds. */
@@ -32,8 +31,8 @@ interface Entry<T> {
 export type ServiceEntry = Entry<LocalService>;
 export interface CheckEntry extends Entry<LocalCheck> {
   /**
-   * Time since which the check has been continuously critical, or `undefined` if it is not critical
-   * or has reported no result since it started.
+   * The time at which the check became critical. It is `undefined` if the check is not critical or
+   * has not reported a result since it started.
    */
   readonly criticalSince: MonotonicMs | undefined;
   /** Recent status changes, oldest first. */
@@ -195,7 +194,7 @@ export class LocalState {
     this.#changed();
   }
 
-  /** Resets the time that a check has been critical. Called when the check is restarted. */
+  /** Clears a check's `criticalSince` timestamp. Called when the check is restarted. */
   resetCriticalSince(id: string): void {
     const old = this.#checks.get(id);
     if (old?.criticalSince !== undefined)
@@ -413,7 +412,7 @@ export class LocalState {
 }
 
 function watch(watchers: Map<string, Set<() => void>>, id: string, run: () => void): Disposable {
-  const callback = (): void => run(); // wrapped so that one callback can be registered twice
+  const callback = (): void => run(); // The wrapper lets the set hold the same callback twice.
   const set = watchers.get(id) ?? new Set();
   watchers.set(id, set.add(callback));
   return {

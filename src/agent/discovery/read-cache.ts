@@ -101,7 +101,7 @@ export class ReadCache implements Disposable {
       cachedEntry ??
       new CacheEntry(method, request, this.#options, (growth) => this.#resized(growth));
     if (cachedEntry === undefined) {
-      // Evicts before inserting, so that the new entry cannot be the victim.
+      // Evict before inserting, so that the new entry is not evicted itself.
       this.#bytes += entry.bytes;
       this.#evictDownTo(CACHE_ENTRIES_MAX - 1);
     }

@@ -25,8 +25,8 @@ import { buildSidecarDefinition, getSidecarServiceId, type SidecarPorts } from "
 import type { RestoredTtlReport, TtlReports } from "./ttl-reports.ts";
 
 /**
- * The origin of a registration. Registrations from the configuration are not persisted, and are
- * removed when they disappear from it.
+ * The origin of a registration. A registration from a configuration file is not persisted, and it
+ * is removed when the configuration no longer defines it.
  */
 export type RegistrationSource = "config" | "remote";
 
@@ -198,8 +198,9 @@ export class Registrar {
   }
 
   /**
-   * Restores the last status of a node-level TTL check from the configuration. The status stays
-   * valid for the rest of its TTL. As in Consul, the status of a service's check is not restored.
+   * Restores the last status of a TTL check, if it is a node check defined in a configuration file.
+   * The status stays valid for the rest of its TTL. As in Consul, the status of a service check is
+   * not restored.
    */
   #resume(report: RestoredTtlReport): void {
     const definition = this.#options.runs.definition(report.checkId);

@@ -31,8 +31,8 @@ export interface PersistedService {
 }
 
 /**
- * A check that is stored in its own file instead of with a service. It is either a regular check or
- * a maintenance-mode check.
+ * A regular check or maintenance-mode check that is stored in a separate file, not in a service's
+ * file.
  */
 export type PersistedCheck =
   | { readonly kind: "check"; readonly definition: CheckDefinition; readonly at: number }
@@ -196,7 +196,8 @@ export class RegistrationFiles {
   async #delete(directory: string, id: string): Promise<void> {
     const path = this.#getPath(directory, id);
     if (!this.#knownFiles.delete(path)) return;
-    this.#queuedWrites.delete(path); // later saves must run after the removal
+    // A later save must not be merged into a write that precedes the removal.
+    this.#queuedWrites.delete(path);
     await this.#runSerialized(path, () => this.#files.remove(path));
   }
 
@@ -211,7 +212,8 @@ export class RegistrationFiles {
   async #runSerialized(path: string, work: () => Promise<void>): Promise<void> {
     const before = this.#writing.get(path) ?? Promise.resolve();
     const result = before.then(work);
-    const settled = result.catch(() => undefined); // the caller receives the error
+    // The error still reaches the caller through `result`.
+    const settled = result.catch(() => undefined);
     this.#writing.set(path, settled);
     try {
       await result;

@@ -10,7 +10,10 @@ interface CutoffEntry {
   readonly registeredAt: number;
 }
 
-/** The result to assume when a registration response lists no removals. */
+/**
+ * An empty list of removed services and checks. It is the default when a registration response does
+ * not include such a list.
+ */
 export const NOTHING_REMOVED: RemovedCatalogIds = { services: [], checks: [] };
 
 /**

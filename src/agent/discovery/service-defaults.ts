@@ -38,8 +38,8 @@ export function toLocalService(definition: ServiceDefinition, node: string): Loc
 }
 
 /**
- * Applies the default weights, and replaces a passing weight of 0 with 1. Only a sidecar definition
- * can specify 0, because sidecar weights are not validated.
+ * Returns a service's weights with defaults applied. A passing weight of 0 becomes 1. That value
+ * can only come from a sidecar definition, whose weights are not validated.
  */
 function withDefaultWeights(configured: ServiceDefinition["weights"]): LocalService["weights"] {
   return configured === undefined

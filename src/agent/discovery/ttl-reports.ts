@@ -22,9 +22,9 @@ interface LastReport extends Report {
 }
 
 /**
- * Persists the last update of each TTL check, so that it stays valid for its full TTL across an
- * agent restart. While the status is unchanged, the file is rewritten only occasionally, and once
- * more at shutdown.
+ * Persists the last update of each TTL check, so that the update stays valid for its full TTL
+ * across an agent restart. If a check's status does not change, its file is rewritten only
+ * occasionally and at shutdown.
  */
 export class TtlReports implements AsyncDisposable {
   readonly #clock: Clock;

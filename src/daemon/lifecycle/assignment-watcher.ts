@@ -62,9 +62,9 @@ export class AssignmentWatcher {
   }
 
   /**
-   * Fetches and applies the changes. Returns `undefined` if they do not match the known state, for
-   * example because this server lags behind the previous one. The caller then reads from the
-   * leader.
+   * Fetches the assignment changes and applies them to the known state. Returns `undefined` if the
+   * changes do not match that state, for example because the responding server lags behind the
+   * previous server. The caller then reads from the leader.
    */
   async #fetchChanges({
     value: known,

@@ -21,8 +21,8 @@ export class Autolock implements Disposable {
   readonly #options: AutolockOptions;
   readonly #subscription: Disposable;
   /**
-   * Whether this server has caught up with the leader. Until then, log replay may produce old
-   * unlock keys that the operator has discarded.
+   * Whether this server has caught up with the leader. While the server is still replaying the Raft
+   * log, its state may contain an old unlock key that the operator has discarded.
    */
   #caughtUp = false;
 
@@ -48,7 +48,8 @@ export class Autolock implements Disposable {
   async sync(): Promise<boolean> {
     const { agent, clock, signal } = this.#options;
     try {
-      // This read returns the index of the cluster row, which also holds the unlock key.
+      // Only the index of this response is needed. It is the index of the cluster row, which stores
+      // both the CAs and the unlock key.
       const { meta } = await fetchTrustedCas(agent.ownBackend, { minIndex: 0, signal });
       for (
         const deadline = clock.now() + CATCH_UP_TIMEOUT_MS;

@@ -26,8 +26,8 @@ export interface BootstrapMembershipRequest {
    */
   readonly accessToken: string;
   /**
-   * The raw `CAConfig.NodeCertExpiry`. The first certificate is issued before the settings are
-   * validated and stored.
+   * The unvalidated value of `CAConfig.NodeCertExpiry`. It is needed here because the first
+   * certificate is issued before the cluster settings are validated and stored.
    */
   readonly certificateExpiryNs?: unknown;
   readonly now: number;
@@ -88,8 +88,8 @@ export async function createBootstrapMembership(
 }
 
 /**
- * Returns the bootstrap node's initial ACL credentials. The join token version is empty, which
- * makes the node request its own token as soon as there is a leader.
+ * Returns the bootstrap node's initial ACL credentials. Their `joinVersion` is empty, so the node
+ * requests its own ACL token as soon as a leader is elected.
  */
 function createInitialAccess(secretId: string): NodeAccess {
   return { secretId, joinVersion: "", defaultPolicy: "deny", needsKeyList: false };

@@ -25,9 +25,9 @@ export interface ContainerDnsOptions {
 }
 
 /**
- * Starts the DNS server on the overlay gateway, which resolves swarm service and catalog names for
- * containers. The server refuses all other queries, so that containers fall back to the host's name
- * servers. Returns those name servers, or `undefined` if the DNS server cannot start.
+ * Starts a DNS server for containers on the overlay gateway. It resolves swarm service names and
+ * catalog names. It refuses all other queries, so that containers fall back to the host's name
+ * servers. Returns the host's name servers, or `undefined` if the DNS server cannot start.
  */
 export async function startContainerDns(
   scope: Scope,

@@ -48,7 +48,8 @@ export async function announceStop(
   isPermanent: boolean,
 ): Promise<void> {
   const nodeId = admission.admitted?.nodeId;
-  // Without a data directory, the agent restarts as a different node and cannot resume its tasks.
+  // Do not announce a temporary stop if there is no data directory. Such an agent restarts as a
+  // different node and cannot resume its tasks.
   if (nodeId === undefined || (!isPermanent && agent.config.dataDir === "")) return;
   const done = new AbortController();
   const announce = async (): Promise<void> => {
@@ -87,8 +88,8 @@ export async function revokeAccessOnLeave(
 }
 
 /**
- * Reports whether this agent is a server that has no leader, or no other live node to take over its
- * tasks.
+ * Reports whether this agent is a server and either the cluster has no leader or no other node is
+ * alive.
  */
 function isAloneOrLeaderless(agent: RunningNode | RunningClient): boolean {
   return (

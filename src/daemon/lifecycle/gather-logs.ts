@@ -75,8 +75,8 @@ export async function* gatherLogs(
       .filter(({ id }) => "taskId" in source || nodes.some((node) => node.id === id));
     if (lost.length > 0)
       yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
-    // Missing nodes are normally listed when the stream ends. A followed stream never ends, so
-    // report them now.
+    // Missing nodes are normally listed when the stream ends. In follow mode the stream never ends,
+    // so report the missing nodes now.
     if (logOptions.follow)
       for (const { id, name, taskId } of lost)
         yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
@@ -141,14 +141,14 @@ class PendingTasks {
   }
 
   recordWait(ms: number): void {
-    // When following logs, a task does not time out once its node has responded.
+    // In follow mode, a task cannot time out after its node has responded once.
     for (const task of this.#open.values())
       if (!this.#follow || !task.hasResponded) task.silentMs += ms;
   }
 
   /**
-   * Stops waiting for tasks on nodes that are down, removed or timed out. Returns each such node
-   * once.
+   * Stops waiting for the logs of tasks whose node is down, was removed or has timed out. Returns
+   * those nodes, except any that an earlier call already returned.
    */
   giveUp(nodes: readonly NodeRow[]): readonly LostNode[] {
     const lost: LostNode[] = [];

@@ -17,9 +17,9 @@ export interface JoinRequest extends Omit<NodeAdmissionRequest, "secret"> {
 }
 
 /**
- * Sends a join request to a manager. The secret is sent only after the manager's CA matches the
- * token's digest. Without a token, the request is still sent and the manager rejects it. Throws
- * `SwarmRequestError` with Docker's message.
+ * Sends a join request to a manager. Before sending the join secret, it verifies the manager's CA
+ * against the digest in the join token. If there is no token, it sends the request without a
+ * secret, and the manager rejects it. Throws `SwarmRequestError` with Docker's message.
  */
 export async function requestJoin(
   address: string,

@@ -263,8 +263,8 @@ async function signJoinCertificate(
 }
 
 /**
- * Parses a join request, coercing its fields to strings. Rejects an empty secret, which only
- * existing members may use.
+ * Parses a join request and coerces its fields to strings. Rejects a request without a join secret,
+ * because only existing members may omit the secret.
  */
 function parseAdmission(body: Readonly<Record<string, unknown>>): NodeAdmissionRequest {
   const field = (name: keyof NodeAdmissionRequest): string => String(body[name] ?? "");

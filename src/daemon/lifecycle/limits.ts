@@ -12,8 +12,8 @@ export const ADMISSION_REJECTED_RETRY_MS = 10_000;
 /** How long `swarm init` and `swarm join` wait for the node to be admitted. Matches Docker. */
 export const ADMISSION_TIMEOUT_MS = 20_000;
 /**
- * How long `swarm init` and `swarm join` wait for the admitted node to report its description. The
- * node never reports one if Docker Engine is down.
+ * How long `swarm init` and `swarm join` wait for the admitted node to report its description. If
+ * Docker Engine is down, the description never arrives.
  */
 export const NODE_DESCRIPTION_TIMEOUT_MS = 5_000;
 /** Lifetime of the join listener's certificate, which is renewed halfway through. Matches Swarm. */
@@ -37,7 +37,8 @@ export const LOG_POLL_TIMEOUT_MS = 1_000;
 /** Size of the chunks in which logs are sent. */
 export const LOG_CHUNK_BYTES = 64 * 1024;
 /**
- * Interval at which a node that streams a task's logs checks whether the reader is still connected.
+ * While a node streams a task's logs, it checks at this interval whether the reader is still
+ * connected.
  */
 export const LOG_READER_CHECK_INTERVAL_MS = 15_000;
 /**
@@ -75,9 +76,12 @@ export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
 /** Interval at which the Kubernetes listener checks its certificate and retries a taken port. */
 export const KUBERNETES_CHECK_MS = 60_000;
 /**
- * Maximum number of queued checks of the Kubernetes listener's state. Each check takes
- * milliseconds.
+ * Maximum number of state checks that can be queued for the Kubernetes API listener. Each check
+ * takes milliseconds.
  */
 export const MAX_QUEUED_KUBERNETES_CHECKS = 256;
-/** Timeout for resolving the target of an endpoint's external name. Clients retry after 5 s. */
+/**
+ * Timeout for the DNS lookup of an endpoint's external name. It is shorter than the 5 s after which
+ * DNS clients retry.
+ */
 export const EXTERNAL_NAME_TIMEOUT_MS = 2_000;

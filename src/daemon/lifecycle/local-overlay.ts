@@ -35,8 +35,9 @@ export async function openLocalOverlay(
   const overlayScope = scope.use(new Scope());
   try {
     const directory = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
-    // A non-root agent cannot access Docker's plugin directory, so it creates its socket in the
-    // runtime directory. The packaged systemd unit creates a link so that Docker finds the socket.
+    // A non-root agent cannot access Docker's plugin directory, so the agent creates the plugin
+    // socket in its runtime directory. The packaged systemd unit creates a link so that Docker
+    // finds the socket.
     const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
     const socketDirectory = runtimeDir ? join(runtimeDir, "plugins") : undefined;
     const overlay = await Overlay.open(overlayScope, {

@@ -48,8 +48,8 @@ export function handleLocalSwarmRequest(
 }
 
 /**
- * Returns the initial ACL token in a `swarm init` request, which also authorizes the rest of the
- * bootstrap.
+ * Returns the initial ACL token from a `swarm init` request, or an empty string if there is none.
+ * This token also authorizes the remaining bootstrap steps.
  */
 export function getInitialAccessToken({ path, body }: EngineRequest): string {
   const token =

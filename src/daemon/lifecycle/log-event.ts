@@ -3,7 +3,7 @@ import { parseJson } from "../../lib/util/json-parse.ts";
 import type { LogSource, TaskLogOptions } from "../../model/index.ts";
 
 export interface LogRequestEvent {
-  /** The session under which nodes submit their logs. */
+  /** The ID of the log session to which nodes send their logs. */
   readonly session: string;
   readonly of: LogSource;
   readonly logOptions: TaskLogOptions;

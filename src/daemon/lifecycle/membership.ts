@@ -29,8 +29,8 @@ export interface Membership {
    */
   readonly identity?: AgentIdentity | undefined;
   /**
-   * The node's cluster-issued ACL token, if any. The bootstrap node holds the management token
-   * until it has its own.
+   * The node's cluster-issued ACL token, if any. The bootstrap node uses the management token until
+   * the cluster issues it a node token.
    */
   readonly access?: NodeAccess | undefined;
   /**

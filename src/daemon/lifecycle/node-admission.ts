@@ -3,7 +3,9 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeAdmissionResult } from "../../model/index.ts";
 import { ADMISSION_TIMEOUT_MS } from "./limits.ts";
 
-/** Tracks whether the cluster has admitted this agent as a node, and lets callers wait for that. */
+/**
+ * Tracks whether the cluster has admitted this agent as a node. Callers can wait for the admission.
+ */
 export class NodeAdmission {
   readonly #clock: Clock;
   /**

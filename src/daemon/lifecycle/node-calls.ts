@@ -30,9 +30,9 @@ export interface AssignmentsRequest {
 }
 
 /**
- * Reads a node's assignments. If `held` is set, blocks until they change after `minIndex` and
- * returns only the changes; `held` lists the secrets, configs and networks that the caller already
- * has. Otherwise, reads all assignments from the leader.
+ * Reads a node's assignments. Without `held`, it reads all assignments from the leader. With
+ * `held`, it blocks until the assignments change after `minIndex` and returns only the changes.
+ * `held` lists the secrets, configs and networks that the caller already has.
  */
 export function fetchAssignments(
   backend: Backend,

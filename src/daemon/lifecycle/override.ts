@@ -61,8 +61,8 @@ function accessSettings({
   // An empty join token version identifies the bootstrap node's token, which the first leader
   // installs as the master token.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };
-  // Never override `enable_host_policy` with false, because the agent's own configuration may be
-  // stricter than the cluster was at join time.
+  // Only ever set `enable_host_policy` to true. The agent's own configuration may enable it even
+  // though the cluster had it disabled when this node joined.
   const host = needsHost === true ? { enable_host_policy: true } : {};
   return {
     enabled: true,

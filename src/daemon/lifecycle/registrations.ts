@@ -91,8 +91,8 @@ export class TaskRegistrations implements TaskRegistrar {
   }
 
   /**
-   * Deregisters tasks that are no longer assigned to this node, such as those removed while the
-   * agent was down.
+   * Deregisters tasks that are no longer assigned to this node, such as tasks that were removed
+   * while the agent was down.
    */
   async keepOnly(taskIds: ReadonlySet<string>): Promise<void> {
     const { local } = this.#agent;

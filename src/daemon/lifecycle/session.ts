@@ -11,7 +11,10 @@ export interface NodeSessionOptions {
   readonly agent: RunningNode | RunningClient;
   readonly platform: Platform;
   readonly logger: Logger;
-  /** The `ip:port` at which this node accepts join requests; empty on workers. */
+  /**
+   * The `ip:port` at which this node accepts join requests, or an empty string if the node is a
+   * worker.
+   */
   readonly managerAddress: string;
   /** The initial availability, used only if the node is new. */
   readonly availability: NodeAdmissionRequest["availability"];

@@ -41,8 +41,8 @@ export interface AgentProcess extends AsyncDisposable {
 }
 
 /**
- * Starts an agent with its persisted swarm membership, or else with its configuration. Rejects as
- * `startAgent` does.
+ * Starts an agent with its persisted swarm membership, or with only its configuration if no
+ * membership is stored. Rejects with the same errors as `startAgent`.
  */
 export async function startAgentProcess(options: AgentProcessOptions): Promise<AgentProcess> {
   const { dataDir, dataKeyFile: keyFile, interfaces, engine, environment } = options;

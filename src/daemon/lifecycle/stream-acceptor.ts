@@ -43,8 +43,8 @@ export class StreamAcceptor {
   }
 
   /**
-   * Polls the leader for offered streams until a poll returns none. Streams that are opened in
-   * quick succession are therefore picked up without waiting for another gossip event.
+   * Polls the leader for new streams until a poll returns none. If several streams are opened in
+   * quick succession, the node accepts them without waiting for another gossip event.
    */
   async #poll(): Promise<void> {
     const { backend, nodeId, signal } = this.#options;

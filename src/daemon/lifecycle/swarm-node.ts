@@ -172,7 +172,10 @@ export class SwarmNode implements AsyncDisposable {
     };
   }
 
-  /** Calls `listener` for every change to cluster objects whenever this node is a manager. */
+  /**
+   * Calls `listener` for every change to a cluster object. The listener is called only while this
+   * node is a manager.
+   */
   onEvent(listener: (event: ClusterEvent) => void): void {
     this.#deps.inner.onAgent((agent) =>
       "raft" in agent
@@ -271,7 +274,10 @@ export class SwarmNode implements AsyncDisposable {
     if (encryption?.locked === true) await encryption.discardEncryptedData();
   }
 
-  /** Tells the leader to keep this node's tasks (on a signal) or to replace them (on a leave). */
+  /**
+   * Notifies the leader that this agent is stopping. If `cause` is `signal`, the leader keeps the
+   * node's tasks. If it is `leave`, the leader replaces them.
+   */
   async announceStop(cause: "signal" | "leave"): Promise<void> {
     // Skip the announcement if the agent is restarting for a role change or `swarm leave`. Those
     // operations handle the tasks themselves.
@@ -290,7 +296,7 @@ export class SwarmNode implements AsyncDisposable {
     await this.#tasks?.end();
   }
 
-  /** Closes published ports, and the connections that came in through them. */
+  /** Closes the published ports and all client connections to those ports. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#traffic[Symbol.asyncDispose]();
   }
@@ -317,8 +323,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Makes this manager the only manager of a cluster that has permanently lost the others. Writes
-   * that were not replicated to this manager are lost. Throws `SwarmRequestError`.
+   * Makes this node the cluster's only manager after all other managers have been permanently lost.
+   * Writes that were not replicated to this node are lost. Throws `SwarmRequestError`.
    */
   async forceNewCluster(): Promise<void> {
     const { inner, platform, encryption } = this.#deps;
@@ -347,8 +353,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Like `admitted`, but also waits until the node's description is reported, unless the engine is
-   * down.
+   * Waits until the node is admitted and has reported its description. The wait for the description
+   * has a timeout, because Docker Engine may be down.
    */
   async settled(): Promise<NodeAdmissionResult> {
     const admitted = await this.admitted();
@@ -490,7 +496,9 @@ export class SwarmNode implements AsyncDisposable {
     });
   }
 
-  /** Starts the join listener once per agent, even if it is admitted repeatedly. */
+  /**
+   * Starts the join listener, unless an earlier admission has already started it for this agent.
+   */
   async #startJoinListener(agent: RunningNode, scope: Scope, signal: AbortSignal): Promise<void> {
     const { admitted } = this.#admission;
     if (this.#joinListenerAgent === agent || admitted === undefined) return;

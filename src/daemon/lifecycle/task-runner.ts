@@ -37,8 +37,8 @@ export interface TaskRunnerOptions {
   /** Serves the cluster requests of tasks that mount the Docker socket. */
   readonly swarm: SwarmNodeApi;
   /**
-   * Resolves with the upstream name servers once container DNS is running, or with `undefined` if
-   * it could not start.
+   * Resolves with the upstream name servers once the DNS server for containers is running. Resolves
+   * with `undefined` if that server failed to start.
    */
   readonly nameServers: Promise<readonly string[] | undefined>;
 }
@@ -203,8 +203,8 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
 }
 
 /**
- * Adds non-default data paths to the node's description as plugins. By default the kernel balances
- * virtual IPs and the agent proxies published ports.
+ * Adds plugin entries to the node's description if the node forwards traffic in a non-default way.
+ * By default, the kernel load-balances virtual IPs and the agent proxies published ports.
  */
 function withDataPaths(
   description: NodeDescription,
@@ -222,8 +222,8 @@ function withDataPaths(
 }
 
 /**
- * Returns the IDs of the tasks that should keep running. Other tasks may exit without being
- * deregistered.
+ * Returns the IDs of the running tasks that should keep running. A task that is not in this set may
+ * exit without being deregistered.
  */
 function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
   const running = tasks.filter(
@@ -234,8 +234,9 @@ function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
 }
 
 /**
- * Returns the task directory. Without a data directory, the path depends on the agent's address, so
- * that the next agent there can clean up after a crash.
+ * Returns the directory for task state. If the agent has no data directory, the path is derived
+ * from the agent's address. After a crash, the next agent with the same address can then find the
+ * directory and clean up.
  */
 function getTaskDirectory({ dataDir, bindAddr, ports }: RuntimeConfig, userId: number): string {
   return dataDir === ""

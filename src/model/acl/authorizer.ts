@@ -48,9 +48,9 @@ export interface AuthorizerOptions {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId?: string;
   /**
-   * The `acl.enable_host_policy` setting. If true, a token without a `host` rule gets the default
-   * policy. If false, such a token is allowed host access, for compatibility with policies written
-   * before the rule existed.
+   * The `acl.enable_host_policy` setting. If true, the default policy decides on host access for a
+   * token that has no `host` rule. If false, such a token always has host access, so that policies
+   * that predate the `host` rule keep working.
    */
   readonly needsHost?: boolean;
 }
@@ -138,8 +138,8 @@ export function createAuthorizer(
 }
 
 /**
- * The rules for one resource type. A lookup takes one pass over the name, regardless of the number
- * of rules.
+ * The rules for one resource type. The cost of a lookup depends on the length of the name, not on
+ * the number of rules.
  */
 class RuleTable {
   readonly #exact = new Map<string, AccessLevel>();

@@ -33,8 +33,7 @@ export interface NamedRule {
   readonly isPrefix: boolean;
   readonly access: AccessLevel;
   /**
-   * Service rules only: access to the intentions that target the service, or `undefined` if not
-   * specified.
+   * The access level for intentions that target the service. Only service rules can set this field.
    */
   readonly intentions?: AccessLevel | undefined;
 }
@@ -70,8 +69,8 @@ export function parseRules(text: string): PolicyRules {
     const raw = tree[resource];
     if (raw === undefined || raw === "") continue;
     if (raw === "read" || raw === "write" || raw === "deny") whole[resource] = raw;
-    // Treat an invalid `mesh` rule as `deny`. Earlier versions stored these rules without
-    // validation, and their policies must still load.
+    // Treat an invalid `mesh` rule as `deny`. Earlier versions did not validate `mesh` rules, and
+    // the policies that those versions stored must still load.
     else if (resource === "mesh") whole.mesh = "deny";
     else throw invalidPolicyError(resource, JSON.stringify(raw));
   }
@@ -96,8 +95,8 @@ function parseRuleTree(text: string): JsonObject {
 }
 
 /**
- * Parses blocks such as `key "a" { … }`. HCL decodes them as a list of objects that map a name to a
- * list of bodies. A name may repeat.
+ * Parses blocks such as `key "a" { … }`. The HCL decoder returns a list of objects, and each object
+ * maps a block name to a list of block bodies. The same name may appear more than once.
  */
 function parseNamedRules(
   raw: JsonValue | undefined,

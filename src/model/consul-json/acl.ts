@@ -18,7 +18,8 @@ const HIDDEN_SECRET = "<hidden>";
 
 type Names = Readonly<Record<string, string>>;
 /**
- * Dependencies for encoding ACL rows: names by ID, a time formatter and a content hash function.
+ * Dependencies for encoding ACL rows: a map from IDs to names, a time formatter and a hash
+ * function.
  */
 export interface AclEncodeContext {
   readonly names: Names;

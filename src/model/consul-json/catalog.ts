@@ -65,8 +65,8 @@ export function writeNodeServices(
 }
 
 /**
- * Encodes the `catalog/node-services` response. `Services` is `null` if the node has none, or an
- * empty list if a filter excluded them all.
+ * Encodes the `catalog/node-services` response. If there are no services to return, `Services` is
+ * an empty list for a filtered request and `null` for an unfiltered request.
  */
 export function writeNodeServiceList(
   found: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined,

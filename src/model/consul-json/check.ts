@@ -34,8 +34,8 @@ export function writeChecks(checks: readonly Check[]): string {
 export const writeCheckList = memoizeEncoder(writeChecks);
 
 /**
- * Encodes `Check.definition`. The value must come from the `definition` decoder, and an absent
- * value is encoded as `{}`.
+ * Encodes a `Check.definition` value that the `definition` decoder produced. Returns `{}` if the
+ * value is absent.
  */
 function writeDefinition(definition: unknown): string {
   return typeof definition === "object" && definition !== null
@@ -72,8 +72,8 @@ const definitionBody = struct(
     H2PingUseTLS: goBool,
     OSService: goString,
     SessionName: unimplementedField,
-    // The Go API client sends the three durations under these names, but only in transactions. If
-    // set, these fields override the standard duration fields.
+    // In transactions, the Go API client sends durations in the following three fields. If set,
+    // they override `Interval`, `Timeout` and `DeregisterCriticalServiceAfter`.
     IntervalDuration: goDuration,
     TimeoutDuration: goDuration,
     DeregisterCriticalServiceAfterDuration: goDuration,

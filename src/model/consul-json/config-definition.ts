@@ -38,7 +38,8 @@ export function unwrapConfigDefinition(body: JsonValue, kind: "service" | "check
 function convertNestedCheck(check: JsonValue): JsonValue {
   const converted = toApiDefinition(check, "check");
   if (!isJsonObject(converted)) return converted;
-  // The service ID and token do not apply to a nested check.
+  // Drop the `serviceid` and `token` fields, which do not apply to a check that is nested in a
+  // service.
   const { id, serviceid: _service, token: _token, ...rest } = converted;
   return id === undefined ? rest : { ...rest, CheckID: id };
 }

@@ -38,8 +38,8 @@ const header = struct(
 const HEADER_FIELD = /^(kind|name|namespace|partition|createindex|modifyindex|hash)$/i;
 
 /**
- * Decodes a config entry, converting snake_case field names to those of Consul's API. Does not
- * validate the fields of the kind. Throws `JsonDecodeError`.
+ * Decodes a config entry and converts snake_case field names to the names that Consul's API uses.
+ * Kind-specific fields are not validated. Throws `JsonDecodeError`.
  */
 export function decodeConfigEntry(body: JsonValue): {
   readonly kind: string;

@@ -120,8 +120,8 @@ const SERVICE_FIELDS = {
 } as const;
 
 /**
- * Decodes `Connect`, which may contain a sidecar service. A nested sidecar is accepted here and
- * rejected later with a clearer error.
+ * Decodes `Connect`, which may contain a sidecar service. The decoder accepts a sidecar inside
+ * another sidecar, so that later validation can reject it with a clearer error.
  */
 const connect: GoFieldDecoder<ServiceDefinition["connect"]> = {
   zero: undefined,
@@ -141,7 +141,10 @@ const service: GoFieldDecoder<ServiceDefinition> = {
   read: (value, location) => toServiceDefinition(serviceFields.read(value, location)),
 };
 
-/** As in Consul, this is the only struct in a service definition that ignores unknown fields. */
+/**
+ * Creates the decoder for the fields of `Connect`. As in Consul, `Connect` is the only struct in a
+ * service definition that ignores unknown fields.
+ */
 function connectFields() {
   return struct(
     "structs.ServiceConnect",
@@ -292,8 +295,8 @@ function toServiceDefinition(decoded: DecodedValue<typeof serviceFields>): Servi
 }
 
 /**
- * Reports whether a check has no fields set. An empty `Check` is ignored, but an empty item in
- * `Checks` is not.
+ * Reports whether a check has no fields set. The decoder ignores an empty `Check` field, but keeps
+ * empty items in the `Checks` list.
  */
 function isEmpty(decoded: DecodedValue<typeof nestedCheck>): boolean {
   return Object.values(decoded).every(

@@ -127,8 +127,8 @@ export function clampIndex(value: bigint): number {
 }
 
 /**
- * Decodes a Go duration string or a number to nanoseconds. As in Consul, any other JSON type
- * decodes to 0.
+ * Decodes a duration, which may be a Go duration string or a number, and returns nanoseconds. As in
+ * Consul, any other JSON type decodes to 0.
  */
 export const goDuration: GoFieldDecoder<bigint> = {
   zero: 0n,
@@ -241,8 +241,8 @@ export interface StructOptions {
 
 /**
  * Creates a decoder for a Go struct. Field names are case-insensitive, and unknown fields are
- * rejected unless `loose` is set. `name` is the Go type name for error messages; its last component
- * prefixes field paths.
+ * rejected unless `loose` is set. `name` is the Go type name that error messages show. Field paths
+ * in those messages start with the last component of `name`.
  */
 export function struct<F extends Fields>(
   name: string,

@@ -133,8 +133,8 @@ function countEqualEntries(
 }
 
 /**
- * Compares entries by identity, which suffices for local state, and then by value for entries
- * received from another server.
+ * Reports whether two entries are equal. Entries from local state can be compared by reference, but
+ * entries from another server must be compared field by field.
  */
 function isSame(a: KvEntry, b: KvEntry): boolean {
   if (a === b) return true;

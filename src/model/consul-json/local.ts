@@ -69,8 +69,8 @@ const EMPTY_DEFINITION =
   '{"Interval":"0s","Timeout":"0s","DeregisterCriticalServiceAfter":"0s","HTTP":"","Header":null,"Method":"","Body":"","TLSSkipVerify":false,"TCP":""}';
 
 /**
- * Encodes a check using the API client's types, as Consul 1.8.7 does on this route: `Type` is empty
- * and `Definition` has all fields.
+ * Encodes a check in the format of Consul's Go API client, as Consul 1.8.7 does for
+ * `agent/health/service`. `Type` is empty, and `Definition` includes every field.
  */
 function writeHealthCheck(check: LocalCheck): string {
   const tags = check.serviceTags.length === 0 ? "null" : writeStringList(check.serviceTags);

@@ -17,8 +17,8 @@ interface DecodedPorts {
 }
 
 /**
- * Validates a service's ports. With named ports, `port` is the default one, so that DNS and older
- * clients keep working. Throws `JsonDecodeError`.
+ * Validates a service's ports. If the service has named ports, sets `port` to the number of the
+ * default port, so that DNS and older clients keep working. Throws `JsonDecodeError`.
  */
 export function toServicePorts({
   Port: port,

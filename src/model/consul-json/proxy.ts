@@ -120,8 +120,8 @@ export const proxySettingsField: GoFieldDecoder<JsonObject | undefined> = {
 };
 
 /**
- * Decodes whether a service is Connect-native. A sidecar definition is dropped, because only the
- * agent uses it.
+ * Decodes a service's `Connect` field and keeps only the `Native` flag. The sidecar definition is
+ * dropped, because only the agent uses it.
  */
 export const connectSettingsField: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,

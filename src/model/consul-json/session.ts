@@ -48,8 +48,8 @@ export interface SessionBody {
 }
 
 /**
- * Decodes a lock delay to nanoseconds. As in Consul, values below 1000 (including negative ones)
- * are seconds, and types other than string and number decode to 0.
+ * Decodes a lock delay and returns nanoseconds. As in Consul, any value below 1000, even a negative
+ * value, is interpreted as seconds. A value that is neither a string nor a number decodes to 0.
  */
 const lockDelay: GoFieldDecoder<number | undefined> = {
   zero: undefined,
@@ -70,8 +70,8 @@ const DEFAULT_CHECK = "serfHealth";
 
 /**
  * Decodes a list of check IDs. An omitted field selects the default check, and `null` selects no
- * checks. If the first element is `null`, it becomes the default check, because Go decodes into a
- * list that already holds that check.
+ * checks. A `null` first element is replaced by the default check. This matches Consul, which
+ * decodes into a list that already contains the default check.
  */
 const checkIds: GoFieldDecoder<readonly string[] | undefined> = {
   zero: undefined,

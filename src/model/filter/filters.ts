@@ -29,8 +29,8 @@ function compile<T>(expression: FilterExpression, kind: FilterType<T>): FilterPr
 }
 
 /**
- * Flattens a right-nested chain of one operator iteratively, so that long chains cannot overflow
- * the stack.
+ * Returns the operands of a chain such as `a and b and c` as a flat list. Uses a loop, because
+ * recursion could overflow the stack on a long chain.
  */
 function flattenOperands(
   expression: FilterExpression,

@@ -21,9 +21,9 @@ export function parseExpression(text: string): FilterExpression {
 }
 
 /**
- * Recursive descent parser with one method per rule. A rule that does not match returns
- * `undefined`, and the caller backtracks. Alternatives are tried in grammar order, so `not in Node`
- * treats `not` as a value.
+ * A recursive descent parser with one method per grammar rule. A method returns `undefined` if its
+ * rule does not match, and the caller then backtracks. Alternatives are tried in grammar order. For
+ * example, `not in Node` is parsed as an `in` test whose value is the string "not".
  */
 class Parser {
   readonly #scanner: Scanner;
@@ -49,7 +49,10 @@ class Parser {
     return this.#chain("and", depth, () => this.#not(depth));
   }
 
-  /** Parses operands separated by `word`. The expression length limit bounds their number. */
+  /**
+   * Parses operands that are separated by the keyword `word`. The number of operands is bounded by
+   * the maximum expression length.
+   */
   #chain(
     word: "and" | "or",
     depth: number,

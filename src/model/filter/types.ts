@@ -8,17 +8,17 @@ import { parseFilterBoolean, parseFilterInteger } from "./numbers.ts";
 export type FilterPredicate<T> = (value: T) => boolean;
 
 /**
- * Describes how a type is filtered. `compile` builds the predicate for one comparison, where `at`
- * is the number of selector segments consumed. It throws `FilterError` if the selector, operator or
- * value is invalid for the type.
+ * Describes how to filter values of one type. `compile` builds the predicate for one comparison,
+ * and throws `FilterError` if the selector, operator or value is invalid for the type. `at` is the
+ * number of selector segments that have already been consumed.
  */
 export interface FilterType<T> {
   compile(match: FilterComparison, at: number): FilterPredicate<T>;
 }
 
 /**
- * Returns the result of a comparison on a missing map key. As in Consul, both `matches` and `not
- * matches` are true.
+ * Returns the result of a comparison when the selected map key is missing. As in Consul, the
+ * `matches` and `not matches` operators both return true.
  */
 function matchesMissingKey(operator: FilterOperator): boolean {
   return operator !== "Equal" && operator !== "In" && operator !== "Is Not Empty";

@@ -25,7 +25,10 @@ export function findPodSpec(
   }
 }
 
-/** Returns the name of a setting that gives a pod access to its host, if it has one. */
+/**
+ * Returns the name of a setting that gives the pod access to its host, or `undefined` if the pod
+ * uses no such setting.
+ */
 export function findHostAccess(spec: PodSpec): string | undefined {
   const contexts = listContainers(spec).map(({ securityContext }) => securityContext ?? {});
   const settings = {

@@ -27,7 +27,7 @@ export interface ObjectMeta {
   readonly managedFields?: readonly ManagedFieldsEntry[];
 }
 
-/** The metadata of a template. */
+/** The subset of object metadata that a template, such as a pod template, can set. */
 export type TemplateMeta = Partial<Pick<ObjectMeta, "name" | "labels" | "annotations">>;
 
 export interface OwnerReference {

@@ -278,7 +278,7 @@ export interface TopologySpreadConstraint {
   readonly labelSelector?: LabelSelector;
 }
 
-/** Links a pod to the task that runs it. */
+/** The pod annotation that holds the ID of the task that runs the pod. */
 export const TASK_ID_ANNOTATION = "kvorum.io/task-id";
 
 export interface PodStatus {

@@ -41,7 +41,7 @@ export function canonicalizeQuantity(text: string): Quantity | undefined {
     : `${mantissa}${DECIMAL_SUFFIXES[power]}`;
 }
 
-/** Resolves a count, or a percentage such as `25%` of `total`. */
+/** Converts a percentage such as `25%` to that share of `total`. A number is returned unchanged. */
 export function resolvePercentage(value: IntOrString, total: number, round: "up" | "down"): number {
   if (typeof value === "number") return value;
   const exact = (Number.parseInt(value, 10) * total) / 100;

@@ -19,8 +19,8 @@ export interface ObjectReference {
  */
 export interface ApplyRequest {
   /**
-   * The namespace to set on every object in the request, along with `owner`. If absent, each object
-   * keeps its current namespace.
+   * The namespace to assign to every object in the request. It is assigned together with `owner`.
+   * If this field is absent, each object keeps its current namespace.
    */
   readonly namespace?: string;
   /**
@@ -49,7 +49,10 @@ export interface ObjectRemoval extends ObjectReference {
 }
 
 export interface AppliedObject extends ObjectReference {
-  /** Empty if the object does not exist, or if a dry run would create it. */
+  /**
+   * The object's ID. It is empty if the object does not exist, which includes an object that a dry
+   * run reports as created.
+   */
   readonly id: string;
   /** `replace` removes and recreates a service whose mode changes. */
   readonly action: "create" | "update" | "replace" | "remove" | "unchanged";

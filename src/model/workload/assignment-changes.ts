@@ -7,8 +7,8 @@ import { getDataKey, listDataReferences } from "./task-features.ts";
 type Row = Pick<Assignments["tasks"][number], "id" | "modifyIndex">;
 
 /**
- * Compacts assignments for a node that already has them as of index `since`. Unchanged rows are
- * reduced to their IDs and versions.
+ * Builds a changes-only response for a node that already has its assignments as of index `since`.
+ * For unchanged rows, the response contains only the ID and version.
  */
 export function diffAssignments(assignments: Assignments, since: number): Assignments {
   const unchanged: (readonly [id: string, modifyIndex: number])[] = [];

@@ -38,7 +38,10 @@ export interface AssignedNode {
   readonly id: string;
   /** The desired role. */
   readonly role: NodeRole;
-  /** The role that the cluster last observed. If it differs from `role`, the node must switch. */
+  /**
+   * The role that the cluster last observed for this node. If the observed role differs from
+   * `role`, the node must change its role.
+   */
   readonly observedRole: NodeRole;
   readonly availability: string;
 }
@@ -62,8 +65,8 @@ export interface Assignments {
    */
   readonly unchanged?: "all" | readonly (readonly [id: string, modifyIndex: number])[];
   /**
-   * Task changes since an index. If set, `tasks` is empty and the other lists contain only the rows
-   * that the node lacks.
+   * The task changes since an earlier index. If this field is set, `tasks` is empty, and `secrets`,
+   * `configs` and `networks` contain only the rows that the node does not have yet.
    */
   readonly delta?: AssignmentDelta;
 }
@@ -85,7 +88,10 @@ export interface AssignmentDelta {
    */
   readonly tasks: readonly TaskRow[];
   readonly removed: readonly string[];
-  /** Delay before the next request. Non-zero only while thousands of tasks are changing. */
+  /**
+   * How long the node should wait before its next request. The delay is 0 unless thousands of tasks
+   * are changing.
+   */
   readonly pauseMs: number;
 }
 
@@ -140,7 +146,10 @@ export interface NodeReport {
  * already a member of the cluster.
  */
 export interface NodeAdmissionRequest {
-  /** The join token secret. Empty for an existing cluster member, which needs no further proof. */
+  /**
+   * The join token secret. It is empty if the agent is already a cluster member, because a member
+   * does not need a join token.
+   */
   readonly secret: string;
   readonly agentName: string;
   readonly agentId: string;
@@ -164,7 +173,9 @@ export interface NodeAdmissionResult {
 /** An agent's ACL token and the cluster's ACL settings. */
 export interface NodeAccess {
   readonly secretId: string;
-  /** The join token version when this token was issued, as returned by `Swarm.JoinVersion`. */
+  /**
+   * The version that the join token had when this ACL token was issued. See `Swarm.JoinVersion`.
+   */
   readonly joinVersion: string;
   readonly defaultPolicy: "allow" | "deny";
   readonly needsKeyList: boolean;

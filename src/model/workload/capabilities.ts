@@ -12,7 +12,10 @@ export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
   "task-options": "newer task options",
 };
 
-/** Lists the missing capabilities of a node, skipping those that this version does not know. */
+/**
+ * Lists the capabilities that a node lacks. Capabilities that are unknown to this version of Kvorum
+ * are skipped.
+ */
 export function listMissingCapabilities({
   description,
 }: NodeRow): readonly (readonly [Capability, MissingCapability])[] {

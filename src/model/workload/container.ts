@@ -16,11 +16,12 @@ export interface ContainerOptions {
   readonly PullPolicy?: "always" | "missing" | "never";
   /** The image platform to pull, such as `linux/arm64`. */
   readonly Platform?: string;
-  /** Secrets in the format of Docker's `config.json` that hold registry credentials. */
+  /** Secrets that hold registry credentials in the format of Docker's `config.json`. */
   readonly PullSecrets?: readonly DataReference[];
   /**
-   * `templates`, the default, expands `{{…}}` in the environment, host name and mounts. `variables`
-   * expands `$(NAME)` in `EnvSources` values, `Command` and `Args`. `none` expands nothing.
+   * Selects the expansion mode. The default mode, `templates`, expands `{{…}}` in the environment,
+   * host name and mounts. The `variables` mode expands `$(NAME)` in `EnvSources` values, `Command`
+   * and `Args`. The `none` mode disables expansion.
    */
   readonly Expansion?: "templates" | "variables" | "none";
   /** Variables that the node resolves in order at each container start. They override `Env`. */
@@ -134,7 +135,10 @@ export interface TaskVolume {
    * updated if the volume is mounted with a subpath.
    */
   readonly Files?: readonly FileSource[];
-  /** The name of a volume object. With `PerSlot`, `-ORDINAL` is appended to the name. */
+  /**
+   * Refers to a persistent volume by name. If `PerSlot` is set, each replica uses its own volume,
+   * named `NAME-ORDINAL`.
+   */
   readonly Persistent?: { readonly Name: string; readonly PerSlot?: boolean };
 }
 
@@ -205,9 +209,10 @@ export interface TaskOptions<Container> {
   readonly Sidecars?: readonly Container[];
   readonly Volumes?: readonly TaskVolume[];
   /**
-   * Restarts exited containers in place, with backoff, so that the task keeps its name, address and
-   * scratch volumes. If set, errors such as a missing image are retried instead of failing the
-   * task. If absent, the first exit ends the task and `RestartPolicy` decides about a replacement.
+   * The policy for restarting exited containers within the same task, with backoff. The task keeps
+   * its name, address and scratch volumes. If this field is set, errors such as a missing image are
+   * retried and do not fail the task. If it is absent, the task ends when a container exits, and
+   * `RestartPolicy` determines whether the task is replaced.
    */
   readonly ContainerRestart?: "always" | "on-failure" | "never";
   /** Determines the instance name, which is also the default host name. */

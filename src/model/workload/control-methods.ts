@@ -46,20 +46,23 @@ const dataUpdate = {
 };
 
 /**
- * The RPC methods through which front ends change the workload model. `target` is an ID, a name or
- * an ID prefix, and `version` is the `modifyIndex` that an update is based on. Older servers reject
- * these methods with `not-found`.
+ * The RPC methods that the Docker, Compose and Kubernetes APIs use to change workloads. `target` is
+ * an ID, a name or an ID prefix. `version` is the `modifyIndex` that an update is based on. Older
+ * servers reject these methods with `not-found`.
  */
 export const CONTROL_METHODS = {
   /** Creates, updates and removes objects in one transaction. */
   "Workload.Apply": defineWriteMethod({ apply: applyRequestSchema }, yields<ApplyResult>()),
-  /** Returns the leader's copy of a spec, without registry credentials, as the base of an update. */
+  /**
+   * Returns the leader's copy of a service spec, so that the caller can base an update on it.
+   * Registry credentials are omitted.
+   */
   "Service.GetSpec": defineWriteMethod({ target: text }, yields<ServiceSpec>()),
   /** Creates a service. Generates a name if the spec has none. */
   "Service.Create": defineWriteMethod({ spec: serviceSpec }, yields<CreatedObject>()),
   /**
-   * Updates a service. A container that has no registry credentials inherits them from the stored
-   * spec that `credentialsFrom` selects.
+   * Updates a service. If a container in the new spec has no registry credentials, they are copied
+   * from a stored spec. `credentialsFrom` selects the current or the previous spec as the source.
    */
   "Service.Update": defineWriteMethod(
     {
@@ -75,14 +78,17 @@ export const CONTROL_METHODS = {
   /** Resumes an update that paused after its canaries. */
   "Service.Promote": defineWriteMethod({ target: text }, yields<void>()),
   /**
-   * Releases the volume binding of one slot, or of all slots that are waiting for their node. If
-   * `node` is set, the slots are bound to that node.
+   * Releases the binding between a slot and the node that holds its volumes. If `slot` is absent,
+   * releases all slots that are waiting for their node. If `node` is set, the released slots are
+   * bound to that node.
    */
   "Service.Release": defineWriteMethod(
     { target: text, slot: optional(count), node: optionalText },
     yields<VolumeRelease>(),
   ),
-  /** Starts moving the tasks of these services, or of all services if there are no targets. */
+  /**
+   * Starts rebalancing the tasks of the services in `targets`. An empty list selects all services.
+   */
   "Service.Rebalance": defineWriteMethod({ targets: list(text) }, yields<RebalancePlan>()),
   "Node.Update": defineWriteMethod(
     { target: text, version: uint64, spec: nodeSpecSchema },
@@ -97,7 +103,10 @@ export const CONTROL_METHODS = {
   "Config.Remove": defineWriteMethod({ target: text }, yields<void>()),
   "Network.Create": defineWriteMethod({ spec: networkSpecSchema }, yields<CreatedObject>()),
   "Network.Remove": defineWriteMethod({ target: text }, yields<void>()),
-  /** Removes the unused networks that match, and returns their names. `until` is in Unix ms. */
+  /**
+   * Removes the unused networks that match the filters, and returns their names. `until` is a Unix
+   * time in milliseconds.
+   */
   "Network.Prune": defineWriteMethod(
     { selector: labelSelectorSchema, until: optionalInt },
     yields<readonly string[]>(),

@@ -22,7 +22,7 @@ const ERROR_CODES = {
   "network-exists": "conflict",
   /** The object is predefined. */
   reserved: "conflict",
-  /** Another front end or project manages the object. */
+  /** The object is managed by another API (Docker, Compose or Kubernetes) or by another project. */
   "not-owner": "conflict",
   /** The object is in use, or in the wrong state. */
   "failed-precondition": "conflict",

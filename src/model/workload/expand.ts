@@ -25,8 +25,8 @@ export interface ExpansionContext {
 }
 
 /**
- * The context for a templated secret or config. It can reference other secrets and configs by their
- * target file name.
+ * The values available to the template in a secret or config. The template can refer to other
+ * secrets and configs by their target file names.
  */
 export interface PayloadContext extends ExpansionContext {
   readonly env: readonly string[];

@@ -9,7 +9,10 @@ export function getOrdinal({ slot }: Pick<TaskRow, "slot">): number {
   return Math.max(0, slot - 1);
 }
 
-/** Returns the name that `TaskSpec.Instance` defines, or `undefined` if it is not set. */
+/**
+ * Returns a task's instance name, built from the prefix and suffix in `TaskSpec.Instance`. Returns
+ * `undefined` if that field is not set.
+ */
 export function getInstanceName(task: Pick<TaskRow, "id" | "slot" | "spec">): string | undefined {
   const instance = task.spec.Instance;
   if (instance === undefined || instance.Suffix === "none") return instance?.Prefix;
@@ -38,7 +41,10 @@ export function getReadySince(task: Pick<TaskRow, "status">): number | undefined
   return isTaskReady(task) ? (readyChangedAt ?? startedAt ?? at) : undefined;
 }
 
-/** Returns a task's persistent volumes, each with the name of the volume object behind it. */
+/**
+ * Returns a task's persistent volumes. Each result has the name that the task uses for the volume
+ * and the name of the stored volume object.
+ */
 export function listPersistentVolumes(
   task: Pick<TaskRow, "slot" | "spec">,
 ): readonly { readonly name: string; readonly volumeName: string }[] {

@@ -35,7 +35,10 @@ export function getNodeLabels(node: NodeRow): Labels {
   return labels;
 }
 
-/** Reports whether a node matches one of the node selectors. Without selectors, all nodes match. */
+/**
+ * Reports whether a node matches at least one node selector. If there are no selectors, every node
+ * matches.
+ */
 export function matchesNodeSelectors(placement: Placement | undefined, node: NodeRow): boolean {
   const selectors = placement?.NodeSelectors;
   if (selectors === undefined || selectors.length === 0) return true;

@@ -3,8 +3,8 @@ import { isProcessImage } from "./process-image.ts";
 import type { ContainerSpec, Privileges, TaskSpec } from "./spec.ts";
 
 /**
- * The ulimit names that Docker supports, except `locks`. Linux ignores that limit, so Kvorum uses
- * it to mark the processes of a task.
+ * The ulimit names that Docker supports, except `locks`. Linux does not enforce the `locks` limit,
+ * so Kvorum reserves its value as a marker that identifies a task's processes.
  */
 const ULIMITS = new Set(
   "as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(
@@ -113,7 +113,10 @@ function listUnsupportedPrivileges({
   ];
 }
 
-/** Clients send unset options as false, null, or empty strings, lists and objects. */
+/**
+ * Reports whether an option is set. Clients send an unset option as false, null, or an empty
+ * string, list or object.
+ */
 function isSet(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0;
   return typeof value === "object" && value !== null

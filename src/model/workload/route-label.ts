@@ -31,8 +31,9 @@ export function getRouteLabelError(labels: Labels): string | undefined {
 }
 
 /**
- * Lists the ports that a service's tasks open on their nodes. Without a network, the ingress can
- * reach a task only through such a port.
+ * Lists the ports that a service's tasks open on their nodes. If the service has no network, the
+ * list includes its route ports, because the ingress proxy can then reach a task only through a
+ * port on the node.
  */
 export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
@@ -46,7 +47,10 @@ export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConf
   return [...endpoint.ports, ...added];
 }
 
-/** Translates a service's route labels. Returns `undefined` if they define no route. */
+/**
+ * Converts a service's route labels to a `RouteSpec`. Returns `undefined` if the labels define no
+ * route.
+ */
 export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined {
   const routes = listLabelRoutes(labels);
   if (routes.length === 0) return undefined;

@@ -4,7 +4,7 @@ import type { Annotations, Labels } from "./spec.ts";
 
 /** Name of the overlay network on which the virtual IPs of endpoints work. */
 export const ENDPOINT_NETWORK = "kubernetes";
-/** The range of those virtual IPs. Address pools never hand it out. */
+/** The subnet for the virtual IPs of endpoints. It is never allocated from the address pools. */
 export const ENDPOINT_SUBNET = "10.96.0.0/16";
 export const ENDPOINT_DOMAIN = "cluster.local";
 
@@ -55,12 +55,18 @@ export interface RouteSpec extends Annotations {
 }
 
 export interface RouteRule {
-  /** A host name, `*.DOMAIN` for one label under a domain, or empty for any host. */
+  /**
+   * The host name to match. `*.DOMAIN` matches any name that is one DNS label below the domain, and
+   * an empty string matches any host.
+   */
   readonly Host: string;
   readonly Path: string;
   /** `prefix` matches whole path segments. `default` applies only if no other rule matches. */
   readonly Match: "exact" | "prefix" | "default";
-  /** An endpoint and one of its ports, or a service and a port of its tasks. */
+  /**
+   * The destination of matching requests. `Port` is a port of the endpoint or, for a service, a
+   * port of the service's tasks.
+   */
   readonly Backend: {
     readonly Kind: "endpoint" | "service";
     readonly Name: string;

@@ -32,8 +32,8 @@ export interface ClusterRow extends Row {
   /** Certificate and key (PEM) of the CA that all nodes trust. */
   readonly authority: { readonly certificate: string; readonly key: string };
   /**
-   * The CA that signs agent certificates. Set only in clusters whose last CA rotation did not
-   * include agent certificates.
+   * A separate CA that signs agent certificates. It is set only if the cluster's last CA rotation
+   * did not rotate the agent certificates.
    */
   readonly agentAuthority?: ClusterRow["authority"];
   /** Set while agents are migrating to certificates from a new CA. */
@@ -92,7 +92,7 @@ export type NodeStatusCode = "leaving" | "left" | "stopped";
 
 export interface NodeRow extends Row {
   readonly spec: NodeSpec;
-  /** The `modifyIndex` that the last user change was based on; see `ServiceRow`. */
+  /** The row's `modifyIndex` just before the last user update. See `ServiceRow.changedOn`. */
   readonly changedOn?: number;
   /** The agent's name and ID in gossip and the catalog. */
   readonly agentName: string;
@@ -135,8 +135,9 @@ export interface MissingCapability {
    */
   readonly reason: string;
   /**
-   * The parts of the capability that the node supports anyway. For `process-user`, these are the
-   * accepted `--user` values. For `process-limits`, they are any of `cpu`, `memory` and `pids`.
+   * The parts of the missing capability that the node does support. For `process-user`, the list
+   * holds the accepted `--user` values. For `process-limits`, it holds any of `cpu`, `memory` and
+   * `pids`.
    */
   readonly except?: readonly string[];
 }
@@ -165,7 +166,10 @@ export interface NodeDescription {
     readonly CertIssuerSubject: string;
     readonly CertIssuerPublicKey: string;
   };
-  /** Not part of Docker's API. Absent if the node lacks nothing, or its agent is older. */
+  /**
+   * The capabilities that the node lacks. This field is absent if the node has all capabilities or
+   * its agent is too old to report them. It is not part of Docker's API.
+   */
   readonly MissingCapabilities?: MissingCapabilities;
   /**
    * Set while the node's Docker Engine is unusable. The value is `recent` while the engine may just
@@ -188,15 +192,15 @@ export interface ServiceRow extends Row {
    */
   readonly specIndex: number;
   /**
-   * The `modifyIndex` just before the last user update. A client that read a later version has seen
-   * that update.
+   * The row's `modifyIndex` just before the last user update. A client that holds a higher
+   * `modifyIndex` has already seen that update.
    */
   readonly changedOn?: number;
   readonly previousSpec: ServiceSpec | undefined;
   readonly previousSpecIndex: number | undefined;
   readonly endpoint: ServiceEndpoint;
   readonly updateStatus: UpdateStatus | undefined;
-  /** For a job: the requested run and its start time. */
+  /** The requested run of a job, including its start time. Only jobs set this field. */
   readonly job: JobRun | undefined;
   /**
    * Previous specs, newest first, each with the version number used for rollback. Scaling does not
@@ -205,7 +209,7 @@ export interface ServiceRow extends Row {
   readonly versions: readonly ServiceVersion[];
   /** When a user requested a rebalance. Absent if none is pending. */
   readonly rebalanceAt?: number | undefined;
-  /** The `specIndex` of the version that was promoted past its canaries. */
+  /** The `specIndex` of the version whose canary update was promoted to a full rollout. */
   readonly promotedIndex?: number;
   /**
    * Volume bindings by slot number. They are retained on scale-down, so that a recreated slot runs
@@ -230,13 +234,16 @@ export interface VolumeBinding {
    * task may run on any node.
    */
   readonly nodeId: string;
-  /** Identifies the machine if it joins again under a new node ID. */
+  /**
+   * The ID of the node's agent. It identifies the machine even if the machine rejoins under a new
+   * node ID.
+   */
   readonly agentId: string;
   /** The node's host name, stored so that messages can name the node after it is removed. */
   readonly hostname: string;
   /**
-   * Raft index of the binding. The binding overrides the placement of tasks created at or before
-   * this index.
+   * The Raft index of the binding. If a task was created at or before this index, the binding takes
+   * precedence over the node that the task was placed on.
    */
   readonly index: number;
 }
@@ -258,8 +265,8 @@ export interface JobRun {
    */
   readonly skippedAt?: number;
   /**
-   * The number of completions that this run requires. Set only if the spec was edited without
-   * starting a new run.
+   * The number of completions that this run requires. This field is set only if a user edited the
+   * spec and the edit did not start a new run.
    */
   readonly completions?: number;
   /** The time at which the run exceeded `MaxFailures`. After that, the run starts no more tasks. */
@@ -326,7 +333,10 @@ export interface TaskRow extends Row {
   readonly desiredState: TaskState;
   readonly status: TaskStatus;
   readonly networks: readonly TaskNetwork[];
-  /** The ports allocated to the service. The runner needs those with `PublishMode` `host`. */
+  /**
+   * The ports allocated to the service. The task runner needs the ports whose `PublishMode` is
+   * `host`.
+   */
   readonly ports: readonly PortConfig[];
   readonly genericResources: readonly GenericResource[];
   readonly jobIteration: number | undefined;
@@ -338,7 +348,10 @@ export interface TaskRow extends Row {
    * Restart history of earlier tasks in this slot with the same spec. Absent if there were none.
    */
   readonly restarts?: TaskRestarts;
-  /** The volume object behind each persistent `TaskVolume`. Set when the task is scheduled. */
+  /**
+   * The ID of the volume object that each persistent `TaskVolume` refers to. This field is set when
+   * the task is scheduled.
+   */
   readonly volumes?: readonly { readonly name: string; readonly volumeId: string }[];
 }
 
@@ -347,8 +360,8 @@ export interface TaskRestarts {
   /** Times of the most recent restarts in Unix milliseconds, newest first. */
   readonly times: readonly number[];
   /**
-   * The last time that a task exited within the update monitoring period after starting. Absent if
-   * that has never happened.
+   * The time of the most recent early exit, or absent if there has been none. An exit is early if
+   * the task ran for less than the update monitoring period.
    */
   readonly earlyAt?: number;
   /**
@@ -369,7 +382,10 @@ export interface TaskStatus {
   readonly ports: readonly PortConfig[];
   /** When the task started running. Set by the leader. */
   readonly startedAt?: number;
-  /** False while a running task must not receive traffic. Unlike `state`, it can change back. */
+  /**
+   * False while a running task must not receive traffic. Readiness can change in both directions,
+   * whereas `state` only moves forward.
+   */
   readonly ready?: boolean;
   /** When `ready` last changed. Set by the leader. */
   readonly readyChangedAt?: number;

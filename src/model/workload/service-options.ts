@@ -29,7 +29,10 @@ export interface ServiceOptions {
   readonly rebalance?: "auto" | "off";
   /** `cache`: the local volumes are disposable and do not bind slots to nodes. */
   readonly volumes?: "data" | "cache";
-  /** How many tasks an update replaces before it waits to be promoted. */
+  /**
+   * The number of canary tasks. An update pauses after replacing this many tasks, until a user
+   * promotes it.
+   */
   readonly canaries?: number;
   /** How long a new task may take to start during an update. */
   readonly updateDeadlineMs?: number;

@@ -22,7 +22,10 @@ export interface ServiceSpec extends Annotations {
   /** Legacy field used by older clients. Applies if the task template lists no networks. */
   readonly Networks?: readonly NetworkAttachmentConfig[];
   readonly EndpointSpec?: EndpointSpec;
-  /** No task of the current spec starts until all dependencies are satisfied. */
+  /**
+   * The services that this service depends on. Tasks for the current spec start only after all
+   * dependencies are satisfied.
+   */
   readonly DependsOn?: readonly ServiceDependency[];
   /**
    * Gives replicas a stable identity: a slot never has two live tasks, scaling down removes the
@@ -36,7 +39,7 @@ export interface ServiceSpec extends Annotations {
 
 export interface ServiceDependency {
   readonly Service: string;
-  /** The state that the other service's current spec must have reached. */
+  /** The state that the dependency must reach. Only the dependency's current spec counts. */
   readonly Condition: "started" | "ready" | "completed";
   /** Ignores the dependency if the service does not exist or has failed. */
   readonly Optional?: boolean;
@@ -144,7 +147,10 @@ export interface Privileges {
     readonly Type?: string;
     readonly Level?: string;
   } | null;
-  /** `Profile` is base64-encoded JSON, for the mode `custom`. */
+  /**
+   * The seccomp settings. If `Mode` is `custom`, `Profile` holds the profile as base64-encoded
+   * JSON.
+   */
   readonly Seccomp?: {
     readonly Mode?: "default" | "unconfined" | "custom";
     readonly Profile?: string;
@@ -163,7 +169,10 @@ export interface Healthcheck {
 }
 
 export interface Mount {
-  /** `bind`, `volume`, `tmpfs`, or `task` for the `TaskVolume` that `Source` names. */
+  /**
+   * The mount type: `bind`, `volume`, `tmpfs` or `task`. For the `task` type, `Source` is the name
+   * of a `TaskVolume`.
+   */
   readonly Type?: string;
   readonly Source?: string;
   readonly Target?: string;
@@ -299,8 +308,9 @@ export interface SecretSpec extends Annotations {
   /** Base64-encoded, as in the API. */
   readonly Data?: string;
   /**
-   * Base64-encoded values by key. Unlike `Data`, entries can change: the row's `modifyIndex` is
-   * their version, and tasks follow the latest one through a `DataReference`.
+   * Maps keys to base64-encoded values. Unlike `Data`, these entries can be updated, and the row's
+   * `modifyIndex` serves as their version. A task that uses a `DataReference` receives the latest
+   * version.
    */
   readonly Entries?: Labels;
   readonly Driver?: { readonly Name: string; readonly Options?: Labels };

@@ -53,8 +53,9 @@ export interface StreamRequest {
 }
 
 /**
- * The node first sends `ready` or `error`, and ends the stream with `exit` or `error`. `data` is
- * standard input, standard output or TCP data, and `end` half-closes it.
+ * A frame of a stream. The node first sends a `ready` or `error` frame, and ends the stream with an
+ * `exit` or `error` frame. A `data` frame carries standard input, standard output or TCP data. An
+ * `end` frame half-closes the stream.
  */
 export type StreamFrame =
   | { readonly kind: "data" | "stderr"; readonly data: Uint8Array }
@@ -63,7 +64,10 @@ export type StreamFrame =
   | { readonly kind: "exit"; readonly code: number }
   | { readonly kind: "error"; readonly message: string };
 
-/** An authorized request, together with the key to the node's end of the stream. */
+/**
+ * An authorized stream request that is offered to a node. The node uses `key` to access its end of
+ * the stream.
+ */
 export interface StreamOffer {
   readonly key: string;
   readonly request: StreamRequest;
@@ -176,6 +180,9 @@ export const STREAM_METHODS = {
    * false once the other end has closed.
    */
   "Stream.KeepAlive": defineWriteMethod({ key: text }, returns<boolean>()),
-  /** Closes an end. A client still receives the frames that the node sent before closing. */
+  /**
+   * Closes the caller's end of the stream. If the node closes its end, the client still receives
+   * the frames that the node has already sent.
+   */
   "Stream.Close": defineWriteMethod({ key: text }, returns<void>()),
 };

@@ -53,8 +53,9 @@ function hasLevel1MountOptions({ VolumeOptions, BindOptions }: Mount): boolean {
 }
 
 /**
- * Reports whether the agent supervises each container of a task and reports
- * `TaskStatus.containers`. Other tasks are a single container, as in Swarm.
+ * Reports whether the agent supervises the task's containers individually and includes
+ * `TaskStatus.containers` in its reports. An unsupervised task consists of a single container, as
+ * in Swarm.
  */
 export function isSupervised(spec: TaskSpec): boolean {
   const { Probes, Hooks, EnvSources, PullSecrets } = spec.ContainerSpec ?? {};

@@ -84,7 +84,10 @@ export class TaskStream {
     throw createDisconnectedError();
   }
 
-  /** Closes this end and drops unsent frames. If the leader is unreachable, the end expires. */
+  /**
+   * Closes this end of the stream and drops unsent frames. If the leader is unreachable, this end
+   * is left to time out.
+   */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -29,7 +29,9 @@ export interface TrafficEndpoint {
    * port.
    */
   readonly createIndex: number;
-  /** The network of the virtual IP, or empty if it does not exist. */
+  /**
+   * The ID of the network that the virtual IP belongs to, or empty if that network does not exist.
+   */
   readonly networkId: string;
   /** The virtual IP, or empty. */
   readonly address: string;
@@ -56,7 +58,10 @@ export interface TrafficRoute {
   readonly host: string;
   readonly path: string;
   readonly match: RouteRule["Match"];
-  /** A service or endpoint and its port. Absent if the route refers to one that does not exist. */
+  /**
+   * The service or endpoint, and the port, to forward requests to. This field is absent if the
+   * route's backend does not exist.
+   */
   readonly backend?: { readonly id: string; readonly port: number };
 }
 
@@ -126,7 +131,10 @@ export interface TrafficChanges {
   readonly removed: readonly string[];
   /** Present if the request had `nodesDigest`, unless the leader is too old to know that field. */
   readonly nodes?: NodeAddresses;
-  /** Present if it has changed. A full snapshot without it has no routes. */
+  /**
+   * The ingress configuration, which is present only if it has changed. If a full snapshot omits
+   * this field, there are no routes.
+   */
   readonly ingress?: TrafficIngress;
   /**
    * Incremental updates to services that the agent already has: the changed tasks and the IDs of

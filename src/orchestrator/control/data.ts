@@ -21,7 +21,7 @@ const MAX_BYTES = { secret: MAX_SECRET_BYTES, config: MAX_CONFIG_BYTES };
 /** Matches a valid entry key. Keys are used as file names, so they must be safe in a path. */
 const ENTRY_KEY = /^(?!\.\.?$)[\w.-]{1,253}$/;
 
-/** Validates a secret or config on its own. */
+/** Validates the spec of a secret or config without consulting the cluster state. */
 export function checkDataSpec(kind: DataKind, { Name, Driver, Data, Entries }: SecretSpec): void {
   validateSecretOrConfigName(Name);
   if (Driver !== undefined)
@@ -72,8 +72,8 @@ export function describeDataUse(
 }
 
 /**
- * Finds a secret or config by ID, name in any letter case, or ID prefix. Objects with entries are
- * not found, because only their owner may see them.
+ * Finds a secret or config by ID, case-insensitive name or ID prefix. An object that has `Entries`
+ * is reported as not found, because only its owner may see it.
  */
 export function findData(view: SwarmView, kind: DataKind, target: string): ConfigRow {
   const rows = view[`${kind}s`];

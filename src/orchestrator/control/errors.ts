@@ -10,7 +10,10 @@ export const preconditionError = (message: string): ControlError =>
 export const outOfSequenceError = (): ControlError =>
   new ControlError("out-of-sequence", "update out of sequence");
 
-/** Runs one step of a request with several objects, and names the object if the step fails. */
+/**
+ * Calls `run`. If it throws a `ControlError`, rethrows the error with the kind and name of the
+ * object, so that the client can tell which object in its request failed.
+ */
 export function attributeErrors<T>({ kind, name }: ObjectReference, run: () => T): T {
   try {
     return run();

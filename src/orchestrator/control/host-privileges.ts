@@ -11,9 +11,9 @@ import {
 import type { SwarmView } from "../../server/state/index.ts";
 
 /**
- * Returns whether a change grants privileges on a node's host, and so requires the `host` ACL rule.
- * It inspects the row about to be stored, so the encoding of the request cannot affect the result.
- * `base` and `view` are the states before and after the request.
+ * Reports whether a change grants privileges on a node's host and therefore requires the `host` ACL
+ * rule. The function inspects the row that is about to be stored, so the request's encoding cannot
+ * affect the result. `base` is the state before the request, and `view` is the state after it.
  */
 export function grantsHostPrivileges(
   states: { readonly base: SwarmView; readonly view: SwarmView },

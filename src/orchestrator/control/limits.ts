@@ -4,8 +4,8 @@
  */
 export const MAX_SPEC_BYTES = 256 * 1024;
 /**
- * Maximum replicas of one service per node, to catch typos: an engine handles a few hundred
- * containers. This limits the request and does not guarantee capacity.
+ * Maximum number of replicas of one service per node. The limit is meant to catch typos and does
+ * not guarantee capacity: a container engine handles only a few hundred containers.
  */
 export const MAX_REPLICAS_PER_NODE = 1_000;
 /**

@@ -6,8 +6,8 @@ import { badRequest } from "./errors.ts";
 import { MAX_SPEC_BYTES } from "./limits.ts";
 
 /**
- * Rejects a new or edited spec whose labels and options are too large. Services, and the data of
- * secrets and configs, have their own checks.
+ * Rejects a new or edited spec whose labels and options are too large. The size of a service spec
+ * and the size of secret and config data are checked separately.
  */
 export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
   if (!("put" in change) || change.table === "services" || change.table === "tasks") return;

@@ -72,8 +72,9 @@ export function removeNode(
 }
 
 /**
- * Bans the agent of a removed node until it rejoins with a token, since it may still be running or
- * may restart. An agent that left gracefully is not banned.
+ * Bans the agent of a removed node, because the agent may still be running or may restart. The ban
+ * ends when the agent rejoins with a join token. An agent that left gracefully is banned only in a
+ * restricted swarm.
  */
 function banAgent(tx: Transaction, node: NodeRow): void {
   const { cluster } = tx.base;

@@ -28,8 +28,8 @@ export function isSameOwner(a: Owner | undefined, b: Owner | undefined): boolean
 }
 
 /**
- * Returns a copy of the spec with its namespace and owner set. Each value comes from the first of
- * `sources` that defines it.
+ * Returns a copy of the spec with its namespace and owner set. For each of the two fields, the
+ * first element of `sources` that defines the field provides the value.
  */
 export function withOwnership<Spec extends Ownership>(
   spec: Spec,

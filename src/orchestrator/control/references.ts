@@ -110,8 +110,8 @@ export function requireNetwork(view: SwarmView, text: string): NetworkRow {
 }
 
 /**
- * Returns whether `version` includes the latest user change. Later writes by the planner do not
- * make it stale.
+ * Reports whether `version` includes the latest change that a user made to the row. A version
+ * remains current if only the planner has written to the row since then.
  */
 export function isCurrentVersion(row: ServiceRow | NodeRow, version: number): boolean {
   return version > (row.changedOn ?? 0) && version >= row.createIndex && version <= row.modifyIndex;

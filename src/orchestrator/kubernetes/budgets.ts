@@ -32,7 +32,10 @@ export function reconcileBudgets(pass: Pass): void {
   }
 }
 
-/** Sums the desired replicas of the pods' workloads. A pod without a replica count counts once. */
+/**
+ * Sums the desired replica counts of the workloads that own these pods. A pod whose workload has no
+ * replica count adds 1 to the sum.
+ */
 function countExpectedPods(pass: Pass, pods: readonly Pod[]): number {
   const counts = new Map<string, number>();
   for (const pod of pods) {

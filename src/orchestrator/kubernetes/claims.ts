@@ -15,7 +15,10 @@ import { isPodFinished } from "./pod-status.ts";
 import { translateNodeSelector } from "./translate/placement.ts";
 
 const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";
-/** Marks a volume whose data outlives its claim. A new claim with the same name takes it over. */
+/**
+ * The label of a volume whose data is retained after its claim is deleted. A new claim with the
+ * same name reuses the volume.
+ */
 const RETAIN_LABEL = "io.kvorum.retain";
 
 export function findDefaultClassName(pass: Pass): string | undefined {

@@ -6,7 +6,10 @@ import { reconcileNodes } from "./nodes.ts";
 import type { Pass } from "./pass.ts";
 
 const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
-/** The first of these that no network or node uses becomes the pod subnet. */
+/**
+ * Candidates for the pod subnet. The first candidate that is not used by a network or node is
+ * chosen.
+ */
 const POD_SUBNETS = ["10.244.0.0/16", "10.245.0.0/16", "100.96.0.0/16", "172.30.0.0/16"];
 
 /** Creates the objects that every cluster has, and keeps the Node objects up to date. */

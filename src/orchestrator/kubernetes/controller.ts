@@ -17,7 +17,10 @@ const CLUSTER_SCOPE = "";
 export class KubernetesController {
   readonly #context: OrchestratorContext;
   readonly #owned = new OwnedRowIndex();
-  /** The Unix time in milliseconds at which each namespace is due. */
+  /**
+   * Maps each queued namespace to the time of its next reconciliation, as Unix time in
+   * milliseconds.
+   */
   readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
   #view: SwarmView | undefined;
 

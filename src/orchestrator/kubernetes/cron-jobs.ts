@@ -53,7 +53,10 @@ export function reconcileCronJob(pass: Pass, cronJob: CronJob): void {
   pass.put({ ...cronJob, status });
 }
 
-/** Returns the latest scheduled time that has passed without a run, and schedules the next pass. */
+/**
+ * Returns the most recent time at which the CronJob was due but has not run yet. Also schedules a
+ * reconciliation for the next due time.
+ */
 function findDueTime(pass: Pass, { metadata, spec, status }: CronJob): number | undefined {
   const getNext = (after: number): number =>
     getNextRunTime({ expression: spec.schedule, timeZone: spec.timeZone ?? "" }, after) ??

@@ -39,7 +39,10 @@ export function recordEvent(pass: Pass, about: KubeObject, report: EventReport):
   });
 }
 
-/** Records a lasting problem, unless its event already exists. */
+/**
+ * Records a Warning event for a persistent problem. Does nothing if the event already exists or the
+ * namespace has reached its event limit.
+ */
 export function recordWarning(
   pass: Pass,
   about: KubeObject,

@@ -5,7 +5,10 @@ import { qualifyName, toOwner } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 import { getEndpointName } from "./services.ts";
 
-/** Translates each Ingress to a route, whatever its class, and reports its addresses. */
+/**
+ * Translates each Ingress to a route, regardless of its ingress class, and writes the load balancer
+ * addresses to the Ingress status.
+ */
 export function reconcileIngresses(pass: Pass): void {
   const ingresses = pass.list("Ingress");
   pass.syncRows(

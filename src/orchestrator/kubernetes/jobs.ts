@@ -138,7 +138,8 @@ function expireJob(pass: Pass, job: Job): void {
   const finishedAt = findJobOutcome(job)?.lastTransitionTime;
   const ttlSeconds = job.spec.ttlSecondsAfterFinished;
   if (finishedAt === undefined || ttlSeconds === undefined) return;
-  // Store the outcome first, so that clients that wait for it see it.
+  // Delete the Job only after its final status has been stored, so that waiting clients can observe
+  // that status.
   const stored = pass.view.resources.get(getResourceId(job))?.object;
   const expiresAt = parseTime(finishedAt) + ttlSeconds * 1000;
   if (expiresAt <= pass.now && stored?.kind === "Job" && findJobOutcome(stored) !== undefined)

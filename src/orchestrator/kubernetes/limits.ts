@@ -1,4 +1,7 @@
-/** Maximum number of changes in one log entry. A pass with more is written in several entries. */
+/**
+ * Maximum number of changes in one Raft log entry. If a reconciliation produces more changes, they
+ * are split across several entries.
+ */
 export const MAX_CHANGES_PER_WRITE = 200;
 /** Delay before a namespace whose pass failed is reconciled again. */
 export const FAILED_PASS_RETRY_MS = 5000;
@@ -12,7 +15,10 @@ export const MAX_LOAD_BALANCER_ADDRESSES = 10;
 export const MAX_LISTED_ENDPOINTS = 1000;
 /** A CronJob starts only its latest missed run, and looks for it at most this far back. */
 export const MAX_CRON_LOOKBACK_MS = 366 * 86_400_000;
-/** Host names and service names are DNS labels. */
+/** Maximum length of a host name or service name, each of which must be a valid DNS label. */
 export const MAX_LABEL_LENGTH = 63;
-/** Longer grace periods are shortened to 20 days, which a timer and a timestamp can both hold. */
+/**
+ * Maximum termination grace period. Longer periods are capped at 20 days, so that they cannot
+ * overflow a timer or a timestamp.
+ */
 export const MAX_GRACE_SECONDS = 20 * 86_400;

@@ -27,8 +27,8 @@ import {
 import type { Pass } from "./pass.ts";
 
 /**
- * The annotation that holds a digest of the node spec from which the Node object was built. It
- * shows whether a later difference comes from the spec or from an edit of the object.
+ * The annotation that holds a digest of the node spec from which the Node object was built. If the
+ * spec and the object later differ, the digest shows which of the two was changed.
  */
 const SPEC_HASH_ANNOTATION = "kvorum.io/spec-hash";
 const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";

@@ -126,7 +126,7 @@ export class Pass {
     }
   }
 
-  /** Returns the rows of a table that were derived from objects in this namespace. */
+  /** Returns the rows in `table` that are owned by Kubernetes objects in this namespace. */
   listOwned<T extends OwnedTable>(table: T): readonly SwarmRows[T][] {
     return this.#owned.list(table, this.namespace);
   }

@@ -149,8 +149,8 @@ function stopTask(pass: Pass, pod: Pod, task: TaskRow): void {
 }
 
 /**
- * Removes a terminating pod once the store shows that its task was requested to stop and has
- * stopped.
+ * Removes a terminating pod once the store shows both that its task was told to stop and that the
+ * task has stopped.
  */
 function removeIfStopped(pass: Pass, pod: Pod, task: TaskRow | undefined): void {
   if (task !== undefined && (isLive(task) || isFinishedJobTask(task))) return;

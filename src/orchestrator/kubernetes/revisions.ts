@@ -8,7 +8,10 @@ import { getTemplateRevision } from "./workloads.ts";
 export const REVISION_LABEL = "controller-revision-hash";
 const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
 
-/** Records a set's template as its newest ControllerRevision, which `kubectl rollout` reads. */
+/**
+ * Records the pod template of a StatefulSet or DaemonSet as its newest ControllerRevision. `kubectl
+ * rollout` reads these revisions.
+ */
 export function recordRevision(
   pass: Pass,
   set: StatefulSet | DaemonSet,

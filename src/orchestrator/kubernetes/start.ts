@@ -2,7 +2,10 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { Waker } from "../waker.ts";
 
-/** Runs the Kubernetes controllers for one term. Their code is loaded once the API is enabled. */
+/**
+ * Runs the Kubernetes controllers for one leadership term. The controller code is not loaded until
+ * the Kubernetes API is enabled.
+ */
 export function startKubernetesControllers(context: OrchestratorContext, term: Scope): void {
   term.spawn("kubernetes", async (signal) => {
     const wake = new Waker(context.platform.clock);

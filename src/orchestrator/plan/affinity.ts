@@ -7,7 +7,10 @@ import {
   type TaskSpec,
 } from "../../model/index.ts";
 
-/** The placed tasks of one version of a service, which all have the same labels and rules. */
+/**
+ * A group of scheduled tasks that belong to the same version of a service. They all have the same
+ * labels and affinity rules.
+ */
 interface TaskGroup {
   readonly spec: TaskSpec;
   readonly countsByNode: Map<string, number>;
@@ -46,7 +49,10 @@ export class AffinityIndex {
     else this.#groupsByNamespace.delete(namespace);
   }
 
-  /** Evaluates a task's own rules, and the required rules of placed tasks that repel it. */
+  /**
+   * Returns the affinity terms that apply to a task. They come from the task's own rules and from
+   * the required anti-affinity rules of scheduled tasks that select this task.
+   */
   listTerms(spec: TaskSpec): readonly AffinityTerm[] {
     if (!isSelectable(spec)) return NO_TERMS;
     const groups = [...(this.#groupsByNamespace.get(spec.Namespace ?? "")?.values() ?? [])];
@@ -82,12 +88,18 @@ export class AffinityIndex {
   }
 }
 
-/** Reports whether a task takes part in affinity rules. Plain Swarm tasks do not. */
+/**
+ * Reports whether affinity rules can apply to a task. Returns false for a plain Swarm task, which
+ * has no task labels, namespace or affinity rules.
+ */
 export function isSelectable({ Labels, Namespace, Placement }: TaskSpec): boolean {
   return Labels !== undefined || Namespace !== undefined || Placement?.Affinities !== undefined;
 }
 
-/** Reports whether a node satisfies a term. Preferences are always satisfied. */
+/**
+ * Reports whether a node satisfies an affinity term. Always returns true if the term is only
+ * preferred and not required.
+ */
 export function satisfiesAffinity(node: NodeRow, term: AffinityTerm): boolean {
   const { Required, Effect } = term.rule;
   return !Required || countNearby(node, term) > 0 === (Effect === "attract");

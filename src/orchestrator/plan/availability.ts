@@ -3,7 +3,10 @@ import type { ServiceDraft } from "./draft.ts";
 import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 import { getUpdateConfig } from "./update-config.ts";
 
-/** Returns the Unix time in milliseconds from which a ready task counts as available. */
+/**
+ * Returns the time at which a ready task becomes available, which is `MinReady` after it became
+ * ready. The result is Unix time in milliseconds.
+ */
 export function getAvailableTime(draft: ServiceDraft, task: TaskRow): number | undefined {
   const readySince = getReadySince(task);
   if (readySince === undefined) return undefined;

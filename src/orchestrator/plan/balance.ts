@@ -36,9 +36,10 @@ export function getUnmovableReason(service: ServiceRow): string | undefined {
 }
 
 /**
- * Returns the best rebalancing move: from the service's most loaded node to the least loaded node
- * that fits the task. With `all`, also considers moves that only balance the total task count.
- * Every move strictly improves the balance, so rebalancing terminates.
+ * Returns the best rebalancing move. It moves a task from the service's most loaded node to the
+ * least loaded node on which the task fits. If `all` is set, moves that only balance the nodes'
+ * total task counts are also considered. Every move strictly improves the balance, so rebalancing
+ * terminates.
  */
 export function findBestMove(
   service: ServiceRow,

@@ -38,8 +38,9 @@ interface RemainingBudget {
 }
 
 /**
- * Replaces outdated tasks as far as the budget allows, highest slot first. The update has no
- * deadline: if the new tasks never become available, it waits for another version.
+ * Replaces as many outdated tasks as the surge and unavailability limits allow, starting with the
+ * highest slot. The update has no deadline. If the new tasks never become available, the update
+ * stalls until the service is updated again.
  */
 export function planBudgetUpdate(draft: ServiceDraft): void {
   const isUpToDate = ([, slot]: readonly [SlotKey, Slot]): boolean =>
@@ -76,7 +77,10 @@ export function planBudgetUpdate(draft: ServiceDraft): void {
   for (const slot of surging) if (spend(budget, slot)) stopRemaining(draft, slot);
 }
 
-/** Gives a slot a new task if the budget allows. Returns whether an old task runs beside it. */
+/**
+ * Starts replacing a slot's task if the update budget allows it. Returns true if an old task keeps
+ * running alongside the new task.
+ */
 function startReplacement(
   draft: ServiceDraft,
   slot: SlotProgress,
@@ -125,7 +129,10 @@ function getSlotProgress(draft: ServiceDraft, slot: Slot): SlotProgress | undefi
   return { ...progress, phase: outdated.length < wanted.length ? "surging" : "waiting" };
 }
 
-/** Excludes surplus slots, and global tasks whose node could not start a replacement. */
+/**
+ * Reports whether a task counts as a replica during an update. Returns false for a task in a
+ * surplus slot, and for a global task whose node could not start a replacement.
+ */
 function isReplica(draft: ServiceDraft, task: TaskRow): boolean {
   const { Identity, Mode, TaskTemplate } = draft.service.spec;
   if (task.slot !== 0)
@@ -147,8 +154,9 @@ function isReplaced(draft: ServiceDraft, task: TaskRow): boolean {
 }
 
 /**
- * Stops all outdated tasks of a service that is updated with `Recreate`. Returns whether any may
- * still be running, in which case no task must be created. Lost nodes are not waited for.
+ * Stops all outdated tasks of a service that uses the `Recreate` strategy. Returns true if an
+ * outdated task may still be running, in which case the caller must not create new tasks. Tasks on
+ * lost nodes do not count as running.
  */
 export function stopForRecreate(draft: ServiceDraft): boolean {
   if (getUpdateConfig(draft.service).Recreate !== true) return false;

@@ -42,7 +42,10 @@ export function listRequirements(
   ];
 }
 
-/** Returns the first required capability that a node lacks, with the node's reason. */
+/**
+ * Returns the first required capability that a node lacks, and the reason why the capability is
+ * unavailable on that node.
+ */
 export function findMissingCapability(
   { description }: NodeRow,
   requirements: readonly CapabilityRequirement[],

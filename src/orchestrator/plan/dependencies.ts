@@ -14,9 +14,9 @@ import { isSlotExhausted, shouldTaskRun } from "./states.ts";
 const GOALS = { started: "start", ready: "be ready", completed: "complete" } as const;
 
 /**
- * Describes the dependency that a service's current spec waits for, or returns `undefined` if its
- * tasks may start. Dependencies order the first start of a version only: once one of its tasks has
- * been scheduled, restarts and failover do not wait.
+ * Describes the dependency that a service's current spec is waiting for, or returns `undefined` if
+ * the service's tasks may start. Dependencies delay only the first start of a version. Once a task
+ * of that version has been scheduled, restarts and failovers ignore dependencies.
  */
 export function findUnmetDependency(
   view: SwarmView,
@@ -90,7 +90,10 @@ function getProgress(
   return behind.some(isSlotExhausted) || hasFailed(service) ? "failed" : "waiting";
 }
 
-/** Returns how many slots must reach a condition, or `undefined` for one on each node. */
+/**
+ * Returns the number of slots that must meet a dependency condition. Returns `undefined` for a
+ * global service or job, which must meet the condition on each node.
+ */
 function countRequiredSlots(
   { spec: { Mode }, job }: ServiceRow,
   condition: ServiceDependency["Condition"],

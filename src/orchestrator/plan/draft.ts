@@ -15,8 +15,8 @@ export interface PlanContext {
   /** Number of tasks retained per slot. A negative value retains all. */
   readonly taskHistory: number;
   /**
-   * Returns agents that may have failed although their nodes are still ready. They get tasks only
-   * as a last resort.
+   * Returns the agents that may have failed but whose nodes are still listed as ready. The
+   * scheduler assigns tasks to these nodes only as a last resort.
    */
   silentAgents(): ReadonlySet<string>;
   /** Describes the dependency that a service waits for, if any. */

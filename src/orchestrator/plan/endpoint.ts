@@ -50,8 +50,8 @@ function allocateVirtualIp(
 }
 
 /**
- * Returns the networks on which the service needs a virtual IP. Its tasks need no address on the
- * ingress network.
+ * Returns the networks on which the service needs a virtual IP. This can include the ingress
+ * network, although the service's tasks need no addresses on that network.
  */
 function listVipNetworks({ service, planState }: ServiceDraft): readonly string[] {
   const { ingress } = planState.networks;

@@ -6,9 +6,9 @@ import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 export type FailureHistory = (nodeId: string, slot?: number) => boolean;
 
 /**
- * Finds the nodes on which tasks of the current spec recently failed. A node counts for the whole
- * service if tasks failed there repeatedly, and for one slot if that slot's task failed right after
- * starting.
+ * Finds the nodes on which tasks of the current spec recently failed. A node with repeated failures
+ * is ranked last for the whole service. A node on which a task failed right after starting is
+ * ranked last for that task's slot.
  */
 export function buildFailureHistory(draft: ServiceDraft): FailureHistory {
   const { now } = draft.context;

@@ -123,8 +123,9 @@ export function formatUnschedulableError(
 }
 
 /**
- * Returns one node's reason for lacking a capability, or `undefined` if no node is excluded for
- * that. Prefers a node that meets the constraints, since fixing that node lets the task start.
+ * Returns a message that explains why one of the nodes lacks a required capability, or `undefined`
+ * if no available node lacks one. Prefers a node that meets the placement constraints, because
+ * fixing that node lets the task start.
  */
 export function explainMissingCapability(
   hosts: Iterable<Host>,

@@ -49,8 +49,9 @@ const TOO_SMALL: PlacementFitness = {
 };
 
 /**
- * Returns whether the node's engine may have started the task. False for pending tasks, and for
- * unstarted tasks that should still run, which `checkDriver` reschedules.
+ * Reports whether the node's container engine may have started the task. Returns false for a
+ * pending task. Also returns false for a task that should run but has not started, because
+ * `checkDriver` reschedules such a task.
  */
 function mayHaveReachedEngine(task: TaskRow): boolean {
   return isPlaced(task) && (mayHaveStarted(task) || !shouldTaskRun(task));

@@ -14,10 +14,10 @@ import { getUpdateBudget, hasUpdateBudget } from "./update-config.ts";
 const PREPARED = getTaskStateRank("ready");
 
 /**
- * Replaces each slot's older tasks with its newest task. A new task with desired state `running`
- * takes over once it is available. A new task with desired state `ready` is prepared first and
- * starts after the old task has stopped. This way, the old task keeps running if the new one cannot
- * be prepared.
+ * Replaces each slot's older tasks with its newest task. If the new task's desired state is
+ * `running`, it takes over once it is available. If its desired state is `ready`, it is prepared
+ * first and starts after the old task has stopped. The old task therefore keeps running if the new
+ * task cannot be prepared.
  */
 export function planHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots())
@@ -110,8 +110,9 @@ function release(draft: ServiceDraft, task: TaskRow): void {
 }
 
 /**
- * Enforces stop-first for every task that has not started, whichever step created it: lowers its
- * desired state to `ready` while another task of the slot may be running. Returns the current row.
+ * Enforces the stop-first order for a task that has not started, regardless of which planning step
+ * created it. While another task in the slot may be running, the task's desired state is lowered to
+ * `ready`. Returns the task's resulting row.
  */
 function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
   if (
@@ -128,8 +129,8 @@ function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
 
 function isStopFirst({ service }: ServiceDraft, task: TaskRow): boolean {
   const { spec } = service;
-  // With an update budget, a task waits for its predecessor only in a global service without surge.
-  // See also identity.ts.
+  // If the service has an update budget, stop-first applies only to a global service whose
+  // `MaxSurge` is 0. See also identity.ts.
   if (hasUpdateBudget(spec)) return task.slot === 0 && getUpdateBudget(service).MaxSurge === 0;
   const config = task.reason?.by === "rollback" ? spec.RollbackConfig : spec.UpdateConfig;
   return config?.Order !== "start-first";

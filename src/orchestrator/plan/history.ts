@@ -14,8 +14,8 @@ export function reapTasks(draft: ServiceDraft): void {
   const { now } = draft.context;
   const limit = historyLimit(draft);
   const iteration = draft.service.job?.iteration;
-  // Retain the tasks of the current run if the job has an owner that reports on them, or if
-  // `MaxFailures` needs to count them.
+  // Retain all tasks of the job's current run in two cases: the job has an owner, which reports the
+  // status of the tasks, or the job sets `MaxFailures`, which requires counting the failed tasks.
   const { Owner, Mode } = draft.service.spec;
   const keepsRun = Owner !== undefined || Mode.ReplicatedJob?.MaxFailures !== undefined;
   for (const [, slot] of draft.openSlots()) {

@@ -22,7 +22,10 @@ export function enforceFailureLimit(draft: ServiceDraft): boolean {
   return true;
 }
 
-/** Counts the failed tasks of a slot, including pruned ones, and the restarts in place. */
+/**
+ * Returns a slot's failure count: the number of failed tasks, including pruned tasks, plus the
+ * number of container restarts.
+ */
 function countFailures(slot: Slot): number {
   const failed = slot.filter(({ status }) => ["failed", "rejected"].includes(status.state));
   const tasks = Math.max(failed.length, (failed[0]?.restarts?.count ?? -1) + 1);

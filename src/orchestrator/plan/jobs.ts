@@ -88,7 +88,10 @@ function planGlobalJob(draft: ServiceDraft, iteration: number): void {
   }
 }
 
-/** Reports whether a run is over. Nodes that qualify later wait for the next scheduled run. */
+/**
+ * Reports whether a job run has finished. A node that becomes eligible after the run has finished
+ * gets no task until the next scheduled run.
+ */
 function hasFinished(draft: ServiceDraft, iteration: number): boolean {
   const states = draft.slots().map(([, slot]) => getRunState(slot, iteration));
   return states.includes("done") && !states.includes("active");

@@ -3,7 +3,8 @@ export const DEFAULT_TASK_HISTORY = 5;
 /** Hard limit on tasks retained per slot, because every server holds each row in memory. */
 export const MAX_TASK_HISTORY = 1_000;
 /**
- * Default restart delay, applied after two consecutive tasks exit within this time. Matches Swarm.
+ * Default restart delay. It applies once two consecutive tasks have each run for less than this
+ * time. The value matches Swarm.
  */
 export const DEFAULT_RESTART_DELAY_MS = 5_000;
 /**
@@ -25,9 +26,9 @@ export const FAILOVER_RECHECK_DELAY_MS = 250;
  */
 export const LOST_SHUTDOWN_DELAY_MS = 500;
 /**
- * With this many replacements in flight, the shutdown of replaced tasks is deferred for up to
- * `MAX_LOST_SHUTDOWN_DELAY_MS` after the replacement was created, because it would double the
- * writes.
+ * Number of in-flight replacement tasks at which the planner defers stopping the replaced tasks,
+ * because stopping them would double the number of writes. A task's shutdown is deferred for up to
+ * `MAX_LOST_SHUTDOWN_DELAY_MS` after its replacement was created.
  */
 export const BUSY_RECOVERY_THRESHOLD = 100;
 export const MAX_LOST_SHUTDOWN_DELAY_MS = 10_000;
@@ -85,7 +86,10 @@ export const LAST_AUTOMATIC_PORT = 32_767;
 export const MAX_NAMED_NODES = 3;
 /** Maximum number of tasks in one explanation. */
 export const MAX_EXPLAINED_TASKS = 200;
-/** Number of ready nodes per concurrent rebalancing move. At least one move is always allowed. */
+/**
+ * Limits concurrent rebalancing moves to one for every this many ready nodes. At least one move is
+ * always allowed.
+ */
 export const NODES_PER_REBALANCE_MOVE = 10;
 /** Maximum number of moves in a rebalancing preview. */
 export const MAX_PREVIEWED_MOVES = 1_000;

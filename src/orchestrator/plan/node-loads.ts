@@ -32,7 +32,10 @@ export interface Host {
   readonly ports: ReadonlyMap<string, number>;
 }
 
-/** Keyed by service first, because placing a task queries every node for the same service. */
+/**
+ * Task counts by service and then by node. The service is the outer key because the scheduler looks
+ * up the same service for every node when it places a task.
+ */
 type ServiceCounts = Map<string, Map<Host, number>>;
 
 class CountedHost implements Host {

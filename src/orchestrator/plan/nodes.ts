@@ -55,7 +55,10 @@ export class NodePlanner {
     return [...this.#absences.values()].map(({ agentId }) => agentId);
   }
 
-  /** Returns the status changes of the `changed` nodes and of nodes with an absent agent. */
+  /**
+   * Returns the node status updates to write. It examines the nodes in `changed` and all nodes
+   * whose agent is absent.
+   */
   plan(changed: readonly NodeRow[], context: NodeContext): readonly SwarmChange[] {
     const nodes = new Map(changed.map((node) => [node.id, node]));
     for (const id of this.#absences.keys()) {
@@ -170,7 +173,7 @@ function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["sta
     return { state: "disconnected", message: "the node is leaving the cluster", address };
   // Keep the `leaving` status until the agent has left, or restarts and is admitted again.
   if (getNodeStatusCode(status) === "leaving") return buildNodeStatus("leaving", address);
-  // A node is not ready until it has a description, which the scheduler needs to decide which tasks
-  // fit.
+  // A node is not ready until it has reported its description. The scheduler needs the description
+  // to decide which tasks fit on the node.
   return { state: description === undefined ? "unknown" : "ready", message: "", address };
 }

@@ -66,8 +66,8 @@ function placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): void {
     if (placed === MAX_SINGLE_PLACEMENTS) return draft.scheduleReplan(draft.context.now);
     placeGroup(draft, [task]);
     if (!isUnplaced(draft.task(task) ?? task)) placed += 1;
-    // If the remaining tasks are not tied to specific nodes or volumes, they will fail for the same
-    // reason, so handle them as a group.
+    // This task could not be placed. The remaining tasks are not tied to specific nodes or volumes,
+    // so they will fail for the same reason and can be handled as one group.
     else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
       return placeGroup(draft, group.slice(position + 1));
   }

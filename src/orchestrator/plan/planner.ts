@@ -63,7 +63,7 @@ export class Planner {
    * The subset of `#awaitingStart` that is waiting only for replacements of tasks on lost nodes.
    */
   readonly #awaitingFailover = new Set<string>();
-  /** Services in `#awaitingFailover` in which a replacement has started running. */
+  /** The services in `#awaitingFailover` that have at least one running replacement task. */
   readonly #failedOver = new Set<string>();
   /**
    * Tasks by service, as of the last view. Cached because looking them up would take longer than
@@ -91,7 +91,7 @@ export class Planner {
   *applyView(view: SwarmView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
-    /** Services whose dependents may be able to proceed. */
+    /** Services that have changed in a way that may unblock the services that depend on them. */
     const changed = new Set<string>();
     for (const { key, after } of diffTrees(
       before?.volumes ?? new CowTree<VolumeRow>().freeze(),
@@ -178,9 +178,9 @@ export class Planner {
   }
 
   /**
-   * Returns whether a task's state change requires replanning its service. Startup transitions are
-   * ignored unless the task is ready to take over or the service is waiting for it to run.
-   * Otherwise every starting task would trigger a replan.
+   * Reports whether a task's state change requires replanning its service. To avoid a replan for
+   * every starting task, state changes during startup are ignored. The exceptions are a task that
+   * is ready to replace its predecessor and a task that the service is waiting for.
    */
   #requiresReplan(before: TaskRow, after: TaskRow): boolean {
     if (isEvicted(after) && !isEvicted(before)) return true;

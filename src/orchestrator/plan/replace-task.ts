@@ -5,7 +5,7 @@ import { isPlaced } from "./node-loads.ts";
 import { isUnplaced } from "./place.ts";
 import { isExemptFromUpdate } from "./update-config.ts";
 
-/** Stops a task because the service has another version. */
+/** Stops a task whose spec version is no longer the service's current version. */
 export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
   draft.stop(task, {
     by: getUpdateCause(draft),
@@ -14,8 +14,9 @@ export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
 }
 
 /**
- * Stops the waiting tasks of a version that was superseded before it could start. Its dependencies
- * are no longer checked, so these tasks would otherwise start too early.
+ * Stops the pending tasks of a service version that was superseded before any of its tasks started.
+ * The dependencies of that version are no longer checked, so its tasks would otherwise start too
+ * early.
  */
 export function dropSupersededTasks(draft: ServiceDraft): void {
   if (draft.service.spec.DependsOn === undefined) return;

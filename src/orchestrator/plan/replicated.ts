@@ -30,7 +30,10 @@ export function planReplicas(draft: ServiceDraft): void {
   }
 }
 
-/** Returns the lowest free slot numbers, preferring those of evicted tasks and those with data. */
+/**
+ * Returns the lowest free slot numbers. Prefers slots whose task was evicted and slots that have a
+ * volume binding.
+ */
 function chooseFreeSlots(
   draft: ServiceDraft,
   taken: ReadonlySet<SlotKey>,

@@ -51,7 +51,8 @@ function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
 
 function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
   const { now } = draft.context;
-  // The task failed while being prepared for a delayed start, so wait out the delay.
+  // The task failed while it was being prepared for a delayed start. Do not replace it until the
+  // delay has passed.
   if (task.desiredState === "ready" && (task.notBefore ?? 0) > now)
     return draft.scheduleReplan(task.notBefore ?? 0);
   const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;

@@ -108,7 +108,7 @@ export function rollBackFailedUpdate(
   };
 }
 
-/** Resumes an update that has paused after its canaries. */
+/** Resumes an update that paused after updating its canary tasks. */
 export function promoteService(service: ServiceRow, at: number): ServiceRow {
   return {
     ...service,
@@ -223,8 +223,8 @@ function isHealthy(
     ),
   );
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
-  // A version without tasks is assumed healthy, unless tasks of an older version are still waiting
-  // to be replaced.
+  // If the current version has no tasks, treat it as healthy unless tasks of an older version are
+  // still waiting to be replaced.
   if (current.length === 0) return !tasks.some((task) => shouldTaskRun(task) && !hasEnded(task));
   const monitorMs =
     spec.UpdateConfig?.Monitor === undefined

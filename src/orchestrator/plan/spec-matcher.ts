@@ -30,7 +30,8 @@ export class SpecMatcher {
 
   has(task: TaskRow): boolean {
     if (task.specIndex === this.#service.specIndex) return true;
-    // New registry credentials matter only to a task that may still have to pull its image.
+    // If the registry credentials have changed, a task is outdated only if it has not started,
+    // because it may still have to pull its image.
     if (!hasStarted(task) && !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate))
       return false;
     let verdict = this.#verdicts.get(task.specIndex);

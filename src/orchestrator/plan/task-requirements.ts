@@ -21,7 +21,7 @@ export interface TaskRequirements {
   readonly capabilities: readonly CapabilityRequirement[];
   readonly meetsConstraints: NodePredicate;
   readonly placement: Placement | undefined;
-  /** Valid only until the next task is placed. */
+  /** The task's affinity terms. They are valid only until the scheduler places another task. */
   readonly affinities: readonly AffinityTerm[];
   readonly platforms: readonly Platform[];
   readonly nanoCpus: number;

@@ -50,7 +50,10 @@ export function isBelowPartition(service: ServiceRow, task: Pick<TaskRow, "slot"
   return getOrdinal(task) < (getUpdateConfig(service).Partition ?? 0);
 }
 
-/** Reports whether updates must leave a task alone. */
+/**
+ * Reports whether a rolling update must skip a task, because updates are manual or the task's
+ * ordinal is below `Partition`.
+ */
 export function isExemptFromUpdate(service: ServiceRow, task: TaskRow): boolean {
   return getUpdateConfig(service).Manual === true || isBelowPartition(service, task);
 }

@@ -51,8 +51,8 @@ export function computeUpdateProgress(
     if (newest.slot === 0 && draft.getFitness(newest).kind === "lost") continue;
     if (!draft.isCurrent(newest)) {
       if (isExemptFromUpdate(draft.service, newest)) continue;
-      // If the slot still has a running task with the current spec, the newer but outdated task is
-      // dropped, and the slot needs no replacement.
+      // The slot's newest task is outdated. If an older task with the current spec is still
+      // running, the newest task is dropped and the slot needs no replacement.
       if (!slot.some((task) => shouldTaskRun(task) && isRunning(task) && draft.isCurrent(task)))
         outdated.push(slot);
       continue;

@@ -116,7 +116,10 @@ function pause(draft: ServiceDraft, message: string, awaitsPromotion = false): v
   dropUnfinished(draft);
 }
 
-/** Returns how many tasks may be updated before the update must be promoted. */
+/**
+ * Returns the number of canary tasks, which are updated before the update pauses for promotion.
+ * Returns infinity if no limit applies.
+ */
 function getCanaryLimit(
   { spec, specIndex, promotedIndex, updateStatus }: ServiceRow,
   total: number,

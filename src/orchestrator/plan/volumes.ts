@@ -90,9 +90,9 @@ export function describeNode(nodeId: string, node: NodeRow | undefined): DataNod
 }
 
 /**
- * Returns the node to which a slot is bound, or `undefined` if its tasks may run anywhere. If the
- * slot has no binding but one of its tasks may have started unreported, the slot is pinned to that
- * task's node until the task's state is known.
+ * Returns the node to which a slot is bound, or `undefined` if the slot's tasks may run anywhere. A
+ * task may have started even though its node has not reported the start. In that case, an unbound
+ * slot is pinned to the task's node until the task's state is known.
  */
 export function findDataNode(
   service: ServiceRow,

@@ -11,7 +11,10 @@ export const MAX_STREAM_BUFFER_BYTES = 256 * 1024;
 export const MAX_STREAM_REQUEST_LENGTH = 256 * 1024;
 /** Maximum time that a stream call blocks. It must be well below the RPC timeout. */
 export const STREAM_POLL_MS = 10_000;
-/** The leader closes one end of a stream if its owner makes no call for this long. */
+/**
+ * If the client or node at one end of a stream makes no call for this long, the leader closes that
+ * end.
+ */
 export const STREAM_IDLE_TIMEOUT_MS = 30_000;
 /**
  * Interval at which the leader notifies a node again about a new stream, because gossip can lose a

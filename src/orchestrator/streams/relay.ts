@@ -62,7 +62,7 @@ interface End {
   idleTimer?: Disposable;
 }
 
-/** A stream as one of its ends sees it. */
+/** A stream from the perspective of one end, which is either the client or the node. */
 interface Side {
   readonly own: End;
   readonly peer: End;
@@ -172,8 +172,8 @@ export class StreamRelay {
     if (side === undefined) return;
     const { own, peer, changed } = side;
     own.isClosed = true;
-    // When the client closes, also discard the input that the node has not read, so that it does
-    // not keep the command running.
+    // When the client closes the stream, also discard the input that the node has not read yet.
+    // Otherwise that input could keep the command running.
     for (const end of side.isClient ? [own, peer] : [own]) end.inbox = [];
     own.idleTimer?.[Symbol.dispose]();
     if (peer.isClosed) for (const end of [own, peer]) this.#sides.delete(end.key);

@@ -75,8 +75,8 @@ export function checkLinearizable<State, Call>(
 }
 
 /**
- * Marks the call as linearized. Reverts the mark and returns false if this combination of calls and
- * state was already visited.
+ * Marks the call as linearized. If the search has already visited the same state with the same set
+ * of linearized calls, removes the mark and returns false.
  */
 function isNew(tried: Set<string>, placed: Uint32Array, bit: number, stateKey: string): boolean {
   flip(placed, bit);

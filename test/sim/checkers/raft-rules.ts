@@ -19,7 +19,10 @@ interface Mirror {
   entries: Entry[];
   /** Term of the entry preceding `entries`, or `undefined` if unknown. */
   baseTerm: Term | undefined;
-  /** Index and digest of applied commands that have not been checked yet. */
+  /**
+   * The index and digest of each command that the server has applied but the checker has not
+   * verified yet.
+   */
   applied: (readonly [index: number, digest: number])[];
 }
 
@@ -103,8 +106,8 @@ export class RaftInvariants implements StorageWatcher {
   }
 
   /**
-   * Checks state machine safety. `chain` is a hash of all commands up to `index` or of the
-   * resulting state; `digest` is a hash of the command. Raft paper §5.4.3.
+   * Checks state machine safety (Raft paper §5.4.3). `chain` hashes either all commands up to
+   * `index` or the state that they produce. `digest` hashes only the command at `index`.
    */
   appliedCommand(
     process: SimProcess,
@@ -122,9 +125,9 @@ export class RaftInvariants implements StorageWatcher {
   }
 
   /**
-   * Marks applied entries as committed. A server may apply an entry before writing it to its log,
-   * so a log entry counts only if it contains the applied command. By the log matching property,
-   * all earlier entries are then committed too.
+   * Marks applied entries as committed. A server may apply an entry before writing it to the log,
+   * so a log entry is marked only if it contains the command that was applied. By the log matching
+   * property, all earlier entries are then committed too.
    */
   appliedUpTo(process: SimProcess): void {
     const id = this.#idOf(process);
@@ -261,9 +264,11 @@ export class RaftInvariants implements StorageWatcher {
   }
 
   /**
-   * Checks whether a quorum has synced the entry under any plausible configuration: the one active
-   * at the entry, a later one, or one not yet written. `isOther` means that a different entry was
-   * committed at this index, so snapshots and unknown configurations do not count as evidence.
+   * Checks whether a quorum has synced the entry under any plausible configuration. The candidates
+   * are the configuration that was active at the entry's index, later configurations, and
+   * configurations that are not yet in the log. `isOther` is true if a different entry was
+   * committed at this index. In that case, snapshots and unknown configurations do not count as
+   * evidence of a quorum.
    */
   #isOnQuorum(mirror: Mirror, entry: Entry, { isOther }: { readonly isOther: boolean }): boolean {
     const configurations: Configuration[] = [];

@@ -7,7 +7,7 @@ export type Value = string | undefined;
 export type RegisterCall =
   | { readonly kind: "set"; readonly value: Value }
   | { readonly kind: "get"; readonly result: Value }
-  /** Writes when the key holds `expected`. */
+  /** A compare-and-swap, which writes `value` only if the key holds `expected`. */
   | {
       readonly kind: "cas";
       readonly expected: Value;

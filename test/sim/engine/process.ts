@@ -2,7 +2,10 @@ import type { Clock, MonotonicMs, UnixMs } from "../../../src/lib/platform/index
 import type { EventOwner, SimEvent } from "./event.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** Timers fire slightly late, so that floating-point rounding never makes them appear early. */
+/**
+ * A small delay that is added to every timer. Without it, floating-point rounding could make a
+ * timer appear to fire early.
+ */
 const TIMER_LATE_MS = 0.01;
 const WALL_START = Date.UTC(2030, 0, 1);
 const KIND_ORDER = { world: 0, timer: 1, io: 2, soon: 3 } as const;
@@ -43,8 +46,8 @@ export class SimProcess implements Clock, EventOwner {
   }
 
   /**
-   * Sets the rate of the monotonic clock relative to true time. Raft is not required to tolerate
-   * rates other than 1.
+   * Sets the speed of the monotonic clock relative to simulation time. Raft is only required to
+   * work correctly at a rate of 1.
    */
   runClockAt(rate: number): void {
     if (rate !== this.#clock.rate)

@@ -35,7 +35,10 @@ export class Scheduler {
     return this.#events;
   }
 
-  /** 32-bit hash of the trace so far. Identical at every event for two runs with the same seed. */
+  /**
+   * A 32-bit hash of the trace so far. Two runs with the same seed have the same hash after every
+   * event.
+   */
   get traceHash(): number {
     return this.#hash >>> 0;
   }

@@ -12,6 +12,6 @@ export class RaftImage {
   /** Contiguous log entries. */
   entries: Entry[] = [];
   snapshots: StoredSnapshot[] = [];
-  /** Highest compacted index that has not been synced yet. */
+  /** The highest index that was removed by a compaction that has not been synced to disk yet. */
   unsyncedCompaction: Index = asIndex(0);
 }

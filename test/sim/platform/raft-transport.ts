@@ -19,7 +19,10 @@ interface Envelope {
   readonly message: unknown;
 }
 
-/** Modifies, drops (empty result) or duplicates a message in transit. Used to inject bugs. */
+/**
+ * Injects a bug by modifying, duplicating or dropping a message in transit. Returns the messages to
+ * deliver, so an empty list drops the message.
+ */
 export type Tamper = (message: unknown, from: NodeId, to: NodeId) => readonly unknown[];
 
 /**

@@ -14,7 +14,7 @@ import type { DatagramNet } from "../platform/raft-transport.ts";
 import { openSimRaft } from "./open-raft.ts";
 import { RegisterMachine } from "./register-machine.ts";
 
-/** Shutdown timeout, allowing for a slow disk and a stall. */
+/** The shutdown timeout. It is long enough to cover a slow disk and an event-loop stall. */
 const STOP_WITHIN_MS = 15_000;
 
 /** Hooks for injecting bugs into Raft's storage or state machine. */

@@ -4,7 +4,7 @@ import { NO_FAULTS } from "../fault-profile.ts";
 import { RaftWorld } from "./raft-world.ts";
 
 describe("a leader that removes itself", () => {
-  it("reports success because it leads until the change commits (thesis §4.2.2)", async () => {
+  it("remains leader until its removal commits, and then reports success (Raft thesis §4.2.2)", async () => {
     const world = new RaftWorld({ seed: 3, servers: 3, weather: NO_FAULTS });
     await world.run(200);
     const leader = world.servers.find((server) => server.node?.status().role === "leader");

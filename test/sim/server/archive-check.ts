@@ -44,7 +44,10 @@ export async function checkArchive(
     );
 }
 
-/** Lists all keys except locks, which change when their sessions expire. */
+/**
+ * Lists all keys except lock keys. Lock keys are excluded because they change when a session
+ * expires.
+ */
 function list(scheduler: Scheduler, site: ServerEndpoint): Promise<string> {
   return mustCall(scheduler, site, "list", async (backend) => {
     const { value } = await backend.call("KV.List", {
@@ -63,7 +66,10 @@ function list(scheduler: Scheduler, site: ServerEndpoint): Promise<string> {
   });
 }
 
-/** Runs a call that must succeed while advancing virtual time. Fails the simulation otherwise. */
+/**
+ * Runs a call and advances virtual time until the call completes. Fails the simulation if the call
+ * does not succeed.
+ */
 async function mustCall<T>(
   scheduler: Scheduler,
   site: ServerEndpoint,

@@ -9,7 +9,7 @@ const EVERY_MS = 300;
 const CALL_TIMEOUT_MS = 5_000;
 const OPTIONS = { datacenter: "", token: "" };
 
-/** A service registered with an agent, and its removal status. */
+/** Tracks a service that was registered with an agent, and whether the service has been removed. */
 interface Owned {
   readonly id: string;
   readonly place: SimServer;

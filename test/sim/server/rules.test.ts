@@ -27,7 +27,10 @@ const entry = (key: string, value: string, index: number): StoreOutput => ({
 });
 const QUIET = [{ fromMs: 0, toMs: 100_000, wakeWithinMs: 500, members: new Set(["n1"]) }];
 
-/** Builds a history from operations. Times double as stamps, so they must be distinct. */
+/**
+ * Builds a history from operations. Each time is also used as the event's sequence number, so all
+ * times must be distinct.
+ */
 function history(lines: readonly Line[]): StoreHistory {
   const made: StoreHistory = new History();
   for (const [at, [fromMs, toMs, input, output]] of lines.entries()) {
@@ -239,7 +242,7 @@ describe("read checkers", () => {
     );
   });
 
-  it("detects a value that was never written and a value with two indexes", () => {
+  it("detects a read of a value that was never written, and a value that is read with two different modify indexes", () => {
     assert.match(String(findVersionViolation(history([get("a", 7, 5, 6)]))), /nobody had written/);
     assert.match(
       String(findVersionViolation(history([set("a", 1, 2), get("a", 7, 3, 4), get("a", 8, 5, 6)]))),

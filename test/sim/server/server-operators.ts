@@ -101,7 +101,7 @@ export class ServerOperators {
   ): void {
     this.#scheduler.trace(`operator at ${server.name}: ${what}`);
     const { process } = server;
-    // Reject calls to a server that is stopping or not ready, so that they do not count as
+    // Reject the call if the server is stopping or not ready, so that the call is not counted as
     // successful.
     const begin = (): Promise<unknown> =>
       run() ?? Promise.reject(new KvorumError("unavailable", "The server is not there for calls"));

@@ -48,8 +48,8 @@ const FINAL_CALLS_MS = 10_000;
 /** Fraction of runs that use a LAN gossip pool. Applies only to runs without membership changes. */
 const POOLED_SHARE = 0.4;
 /**
- * A member that misses a broadcast catches up through push-pull with a random peer, every 30
- * seconds.
+ * The time allowed for gossip to converge. A member that misses a broadcast catches up in a
+ * push-pull sync with a random peer, which runs every 30 seconds.
  */
 const POOL_HEALS_MS = 120_000;
 
@@ -58,8 +58,8 @@ const OWNING_SHARE = 0.5;
 const OWNERS_SYNC_MS = 60_000;
 const SWARMING_SHARE = 0.4;
 /**
- * Failed tasks are replaced immediately, but an unresponsive node takes a while to be considered
- * healthy again.
+ * The time allowed for the orchestrator to converge. Failed tasks are replaced immediately, but a
+ * node that was unresponsive is not considered healthy again for some time.
  */
 const SWARM_SETTLES_MS = 60_000;
 
@@ -83,7 +83,7 @@ export class ServerWorld {
   /** Whether a snapshot is saved and restored at the end. */
   readonly #archiveToo: boolean;
   readonly #pooled: boolean;
-  /** Whether services are registered with the agents, and removed. */
+  /** True if this run registers services with the agents and also removes services. */
   readonly #owning: boolean;
 
   constructor(options: ServerWorldOptions) {

@@ -15,8 +15,8 @@ interface SessionHistory {
 }
 
 /**
- * Checks mutual exclusion, lock-delay and session expiry, and returns the first violation.
- * `disturbed` reports whether a server lost its in-memory state in an interval.
+ * Checks mutual exclusion, lock-delay and session expiry, and returns the first violation. The
+ * `disturbed` callback reports whether any server lost its in-memory state between two times.
  */
 export function findSessionViolation(
   history: StoreHistory,
@@ -126,8 +126,8 @@ function lockIntervals(
 }
 
 /**
- * Returns the earliest stamp at which an expiry at `timeMs` can be linearized. That stamp directly
- * follows the last event before `timeMs`.
+ * Returns the earliest position in the history at which a session expiry at `timeMs` can take
+ * effect. The result is a sequence number just after the last event that precedes `timeMs`.
  */
 function stampBefore(history: StoreHistory, timeMs: number, otherwise: number): number {
   let latest = 0;

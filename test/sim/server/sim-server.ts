@@ -23,7 +23,10 @@ import { buildSimConfig } from "./settings.ts";
 import type { ServerEndpoint } from "./store-client.ts";
 
 const SERVER_PORT = 8300;
-/** Shutdown timeout, allowing for a leadership transfer, a slow disk and a stall. */
+/**
+ * The shutdown timeout. It is long enough to cover a leadership transfer, a slow disk and an
+ * event-loop stall.
+ */
 const STOP_WITHIN_MS = 20_000;
 
 /** Hooks for injecting bugs into a server. */
@@ -111,7 +114,10 @@ export class SimServer implements FaultTarget, ServerEndpoint {
     return this.#running?.node.local;
   }
 
-  /** Gossip member status by name, or `undefined` without a pool. */
+  /**
+   * Maps the name of each LAN gossip member to its status. Returns `undefined` if the server has no
+   * gossip pool.
+   */
   get pool(): ReadonlyMap<string, string> | undefined {
     const members = this.#running?.node.pools?.lan.members();
     return members === undefined

@@ -229,8 +229,8 @@ async function setPair(backend: Backend, value: string): Promise<StoreOutput> {
 }
 
 /**
- * Combines the values of the two keys that transactions write together. If the values differ, the
- * result is a value that was never written.
+ * Merges the two keys that transactions write together into one entry. If their values differ, the
+ * entry gets a value that no client wrote, so that the checker reports a violation.
  */
 function mergePair(entries: readonly KvEntry[]): ObservedEntry | undefined {
   const [a, b] = entries.map(toObservedEntry);

@@ -12,8 +12,8 @@ import type {
 export const PAIR = "pair";
 
 /**
- * Checks linearizability of each key and of the pair. Stale reads are checked by
- * `findStaleReadViolation`.
+ * Checks the linearizability of each key, and of the two keys that transactions write together.
+ * `findStaleReadViolation` checks stale reads separately.
  */
 export function findLinearizabilityViolation(
   history: StoreHistory,

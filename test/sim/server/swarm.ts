@@ -25,8 +25,8 @@ const MODEL_SERVICES = buildModelServices("").map(({ Name }) => Name);
 const AGENT_EVERY_MS = 100;
 const CALL_TIMEOUT_MS = 5_000;
 /**
- * The maximum duration of leader cleanup. It exceeds an election, so a server can be re-elected
- * while it is still cleaning up its previous term.
+ * The maximum time that a former leader takes to clean up. This is longer than an election, so a
+ * server can be re-elected while it is still cleaning up after its previous term.
  */
 const MAX_CLEANUP_MS = 3_000;
 const SERVICES = 4;
@@ -51,8 +51,8 @@ const DESCRIPTION: NonNullable<NodeRow["description"]> = {
 };
 
 /**
- * The production orchestrator, without creating a CA: key generation uses threads and is not
- * deterministic.
+ * Wraps the production orchestrator so that it does not create a CA. Key generation uses threads
+ * and is not deterministic.
  */
 export const simOrchestrator: OrchestratorFactory = (context) => {
   const port = createOrchestrator(context, {}, createEngineAdapter);
@@ -97,8 +97,8 @@ function buildBootstrapChange(): SwarmChange {
 }
 
 /**
- * The replica counts that a service may have, where `undefined` means that it was removed. A
- * request with an unknown outcome adds another possibility.
+ * The replica counts that a service might currently have. `undefined` stands for a removed service.
+ * Each request with an unknown outcome adds its replica count to the list.
  */
 type PossibleReplicas = readonly (number | undefined)[];
 
@@ -189,7 +189,10 @@ export class SwarmWorkload {
     this.#pending.delete(name);
   }
 
-  /** Deploys a random version of the services that use budgets, identities and volume objects. */
+  /**
+   * Deploys the services that use update budgets, stable identities and volume objects, with a
+   * random image version.
+   */
   async #deployModelServices(): Promise<void> {
     const apply = {
       volumes: MODEL_VOLUMES.map((Name) => ({ Name, Labels: {} })),

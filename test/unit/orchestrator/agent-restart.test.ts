@@ -94,7 +94,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
 }
 
 describe("the restart grace period", () => {
-  it("ends when the agent rejoins before gossip has detected that it stopped", async () => {
+  it("ends when the agent rejoins, even if gossip never detected that the agent had stopped", async () => {
     await using swarm = await startCluster();
     await announceStop(swarm);
     await swarm.run(200);
@@ -131,7 +131,7 @@ describe("the restart grace period", () => {
 });
 
 describe("a longer heartbeat period", () => {
-  it("delays the failover of an unresponsive node and assigns it no new tasks in the meantime", async () => {
+  it("delays the failover of an unresponsive node, which receives no new tasks during the delay", async () => {
     await using swarm = await startCluster({ Dispatcher: { HeartbeatPeriod: 7e9 } });
     swarm.setMemberStatus("n1", "failed");
     await swarm.run(200);

@@ -188,7 +188,7 @@ describe("an engine outage", () => {
     assert.deepEqual(swarm.running(id), ["1@n2"]);
   });
 
-  it("keeps running tasks at first, and reschedules containers once the engine is reported lost", async () => {
+  it("leaves running tasks in place at first, and reschedules container tasks once the engine is reported lost", async () => {
     await using swarm = await createSwarm(["n1"]);
     const id = await createService(swarm, TEMPLATES.overlay);
     const processId = await createService(swarm, PROCESS, { Name: "api" });

@@ -4,7 +4,7 @@ import { diffClusterEvents } from "../../../src/orchestrator/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-it("emits one down event for a leaving node and none for status message changes", async () => {
+it("emits one down event when a node leaves, and no event when only its status message changes", async () => {
   await using swarm = new FakeSwarm();
   swarm.addNode("n1");
   const events: unknown[] = [];

@@ -123,7 +123,10 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   PidMode: "task",
   IpcMode: "host",
 };
-/** Excludes `Suspended` and the fields that the API does not allow to be changed individually. */
+/**
+ * Sample harmless edits for each spec field. `Suspended` is excluded, as are the fields that cannot
+ * be changed individually through the API.
+ */
 const HARMLESS: Record<
   Exclude<
     keyof ServiceSpec,
@@ -227,7 +230,7 @@ for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.e
       assert.deepEqual([swarm.service("app").job?.iteration, listTaskIds(swarm)], [0, ids]);
     });
 
-    it("does not resume a paused canary update or pause a promoted update", async () => {
+    it("leaves a paused canary update paused, and lets a promoted update complete", async () => {
       await using swarm = await start({ Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } });
       deploy(swarm, "app:2");
       await swarm.run(2_000);

@@ -34,7 +34,7 @@ describe("node lifecycle", () => {
     assert.equal(swarm.tasks("web").length, 3);
   });
 
-  it("replaces and then stops hundreds of tasks when their nodes are lost", async () => {
+  it("replaces hundreds of tasks on lost nodes and marks the old tasks for shutdown", async () => {
     const names = Array.from({ length: 12 }, (_, at) => `n${at}`);
     await using swarm = await withNodes(names);
     swarm.addService("web", { Mode: replicas(720) });
@@ -208,7 +208,7 @@ describe("node lifecycle", () => {
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
   });
 
-  it("drains a node that announces it is leaving, and marks it ready again if it only restarts", async () => {
+  it("drains a node that announces it is leaving, and marks the node ready if its agent restarts without leaving", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addCluster();
     swarm.addService("web", { Mode: replicas(2) });

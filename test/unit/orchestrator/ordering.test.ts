@@ -15,7 +15,10 @@ import {
   template,
 } from "./support/workloads.ts";
 
-/** Runs the swarm and returns each successive state of `db`, with `+` for a ready task. */
+/**
+ * Runs the swarm and returns each successive state of the `db` service. A state lists the slot
+ * numbers of the live tasks, with `+` after each ready task.
+ */
 async function recordStates(swarm: FakeSwarm, ms: number): Promise<readonly string[]> {
   const states: string[] = [];
   await swarm.run(ms, () => {
@@ -66,7 +69,7 @@ describe("replicas with an identity", () => {
   });
 
   for (const table of ["nodes", "tasks"] as const) {
-    it(`wait for a lost node until its row in ${table} is deleted`, async () => {
+    it(`are not replaced on a lost node until the corresponding row in the ${table} table is deleted`, async () => {
       await using swarm = createSwarm(1);
       swarm.addService("db", { Identity: "parallel" });
       await swarm.run(1_000);
@@ -129,7 +132,7 @@ describe("a service with dependencies", () => {
   }
 
   for (const update of [{}, { UpdateConfig: budget(1, 0) }]) {
-    it(`keeps running its old version until the new migration job succeeds (${Object.keys(update).length} update budgets)`, async () => {
+    it(`keeps running its old version until the new migration job succeeds (update budgets configured: ${Object.keys(update).length})`, async () => {
       await using swarm = createJobSwarm();
       swarm.addService("db", MIGRATION);
       swarm.addService("app", { ...dependOn("completed"), ...update });
@@ -196,7 +199,7 @@ describe("a job", () => {
     assert.match(explain(swarm, "job"), /the job has failed too often/);
   });
 
-  it("counts restarts in place as failures", async () => {
+  it("counts container restarts within a task toward MaxFailures", async () => {
     await using swarm = createSwarm(1, { restarts: (_task, ranMs) => Math.floor(ranMs / 1_000) });
     swarm.addService("job", { Mode: { ReplicatedJob: { MaxFailures: 2 } } });
     await swarm.run(3_000);
@@ -205,7 +208,7 @@ describe("a job", () => {
     assert.deepEqual(listStates(swarm), ["shutdown"]);
   });
 
-  it("retains all tasks of the current run if it has an owner", async () => {
+  it("retains all tasks of the current run when the job is owned by a Kubernetes Job", async () => {
     await using swarm = createSwarm(1, {
       ends: ({ restarts }) => (restarts?.count === 8 ? "complete" : "failed"),
     });

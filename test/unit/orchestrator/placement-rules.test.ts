@@ -44,7 +44,7 @@ describe("volume objects", () => {
     assert.match(explain(swarm, "db"), /volume db-1 is being removed.*volume db-2 does not exist/s);
   });
 
-  it("cause all tasks that use them to be placed on one node, even within one scheduling batch", async () => {
+  it("place all tasks that share a volume on the same node, even if the tasks are scheduled in one batch", async () => {
     await using swarm = createSwarm(3);
     await swarm.run(100);
     addVolume(swarm, "shared");
@@ -98,7 +98,7 @@ describe("volume objects", () => {
 });
 
 describe("node selectors", () => {
-  it("match custom and well-known labels, and evict only global tasks when a label is removed", async () => {
+  it("match custom and well-known node labels, and evict only global-service tasks when a node loses a label", async () => {
     await using swarm = createSwarm(2);
     const NodeSelectors = [[...select("disk", "ssd"), ...select("kubernetes.io/arch", "amd64")]];
     const TaskTemplate = template({ Placement: { NodeSelectors } });
@@ -162,7 +162,7 @@ describe("affinity rules", () => {
     assert.deepEqual(listNodes(swarm, "db"), Array(60).fill(listNodes(swarm, "web")[0]));
   });
 
-  it("take priority over spreading when preferred, without excluding any node", async () => {
+  it("take priority over spreading but do not exclude any node when they are only preferences", async () => {
     await using swarm = createSwarm(2);
     swarm.addService("db", { TaskTemplate: template({ Labels: { app: "db" } }) });
     await swarm.run(300);
@@ -177,7 +177,7 @@ describe("affinity rules", () => {
 });
 
 describe("the scheduler", () => {
-  it("uses paused nodes, but not drained ones, with AllowPaused", async () => {
+  it("places tasks on paused nodes but not on drained nodes when AllowPaused is set", async () => {
     await using swarm = createSwarm(2);
     swarm.setNode("n1", { Availability: "pause" });
     swarm.setNode("n2", { Availability: "drain" });

@@ -8,7 +8,10 @@ import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const REPORT = { nodeId: "n1", description: undefined, statuses: [] };
 
-/** Starts a leader on a store with many tasks. Its planner gets one time slice per `runSlice`. */
+/**
+ * Starts a leader on a store with many tasks. Each call to `runSlice` lets the leader's planner run
+ * for one time slice.
+ */
 async function startBusyLeader(swarm: FakeSwarm) {
   swarm.addCluster();
   swarm.addNode("n1");

@@ -84,7 +84,7 @@ describe("task restarts", () => {
     assert.ok((await tasksWithin(1)) > 10);
   });
 
-  it("restarts immediately after a stable run or first failure, then backs off", async () => {
+  it("restarts a task immediately after its first failure or a stable run, and backs off after repeated failures", async () => {
     await using worked = await createExitingSwarm("failed", undefined, { afterMs: 6_000 });
     await worked.run(6_900);
     assert.equal(worked.running("web").length, 1);
@@ -115,7 +115,7 @@ describe("task history", () => {
     return swarm.tasks("web").length;
   }
 
-  it("retains tasks up to the cluster's limit, or all attempts if MaxAttempts is set", async () => {
+  it("retains old tasks up to the cluster's history limit, but retains every attempt if MaxAttempts is set", async () => {
     assert.equal(await countRetained(3, {}), 3);
     assert.equal(await countRetained(0, {}), 1);
     assert.ok((await countRetained(-1, {})) > 10);

@@ -99,7 +99,7 @@ describe("a stop-first slot", () => {
     assert.equal(swarm.service("app").updateStatus?.state, "completed");
   });
 
-  it("stops waiting for a task that a ready node never started", async () => {
+  it("stops waiting for the old task if its node is ready but never started the task", async () => {
     await using swarm = new FakeSwarm();
     swarm.addNode("n1").connected = false;
     swarm.addService("app");

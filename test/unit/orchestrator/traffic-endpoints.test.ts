@@ -16,7 +16,10 @@ import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const EXTENDED = { partial: true, extended: true };
 
-/** Runs `blue` and `green` in the namespace `shop`, and `other` with the same labels elsewhere. */
+/**
+ * Creates a swarm that runs the services `blue` and `green` in the namespace `shop`. A third
+ * service, `other`, has the same labels but is in a different namespace.
+ */
 async function createSwarm(): Promise<FakeSwarm> {
   const swarm = new FakeSwarm();
   swarm.addCluster();

@@ -26,7 +26,7 @@ const slots = ({ services }: TrafficChanges): readonly string[] =>
   services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
 
 describe("RoutingTablePublisher", () => {
-  it("sends a full table and then deltas, and a full table again if the node's version came from another leader", async () => {
+  it("sends the full table followed by deltas, and resends the full table if a node's version is from another leader", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
     const first = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 1_000 });
@@ -128,7 +128,7 @@ describe("RoutingTablePublisher", () => {
     );
   });
 
-  it("retires a task once all nodes have removed it and its requests have drained", async () => {
+  it("finishes draining a task once no node routes to it and its in-flight requests have completed", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
     const [task] = swarm.tasks("web");

@@ -59,7 +59,7 @@ describe("rolling updates", () => {
     assert.equal(swarm.service("web").updateStatus?.message, "update completed");
   });
 
-  it("starts new tasks first under start-first, exceeding the replicas by at most the parallelism", async () => {
+  it("starts new tasks before stopping old ones with start-first, and runs at most Parallelism extra tasks", async () => {
     await using swarm = await startSwarm(web(4, { Order: "start-first", Parallelism: 2 }));
     swarm.setImage("web", "web:2");
     const seen = new Set<number>();

@@ -162,7 +162,7 @@ describe("a slot with a named local volume", () => {
     });
   }
 
-  it("waits after its node is removed, and returns when the same agent joins again", async () => {
+  it("stays pending after its node is removed, and runs again when the same agent rejoins", async () => {
     await using swarm = await startDatabase();
     swarm.nodes.get("n1")?.die();
     await swarm.requestOk("DELETE /nodes/n1?force=1");
@@ -199,7 +199,7 @@ describe("a slot with a named local volume", () => {
     assert.match(swarm.running("db").join(), /^1@n[23]$/);
   });
 
-  it("is started before lower-numbered slots that have no data when the service scales up", async () => {
+  it("takes priority over lower-numbered slots without volume data when the service scales up", async () => {
     await using swarm = await startDatabase({ Mode: { Replicated: { Replicas: 0 } } });
     swarm.putService({
       ...swarm.service("db"),
@@ -292,7 +292,7 @@ describe("a service that is removed and created again", () => {
     );
   });
 
-  it("warns if its constraints exclude that node", async () => {
+  it("returns a warning if the new constraints exclude the node that holds the volume", async () => {
     await using swarm = await startDatabase();
     const { running, warnings } = await recreate(
       swarm,

@@ -29,8 +29,8 @@ export function startDockerCheck(job: CheckJob, dependencies: CheckDependencies)
 }
 
 /**
- * Tracks the Docker exec that the check last started, which may still be running. Disconnecting
- * does not stop an exec, and the Docker API cannot kill one.
+ * Tracks the most recent Docker exec of a check. The exec may still be running, because
+ * disconnecting does not stop it and the Docker API cannot kill it.
  */
 interface LastExec {
   id: string | undefined;
@@ -148,7 +148,8 @@ class ExecClient {
   }
 
   /**
-   * Reports whether an exec is still running. An unknown exec was removed along with its container.
+   * Reports whether a Docker exec is still running. Returns false if Docker does not know the exec,
+   * which happens when its container has been removed.
    */
   async isRunning(id: string): Promise<boolean> {
     const { status, body } = await this.#send("GET", `/exec/${id}/json`);

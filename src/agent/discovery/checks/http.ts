@@ -38,8 +38,8 @@ async function probe(
 }
 
 /**
- * Methods that omit Content-Length when there is no body. For other methods, many servers require
- * an explicit 0.
+ * HTTP methods for which a request without a body omits Content-Length. For all other methods, many
+ * servers require `Content-Length: 0`.
  */
 const BODYLESS_METHODS: ReadonlySet<string> = new Set([
   "GET",

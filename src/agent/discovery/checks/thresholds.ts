@@ -22,7 +22,7 @@ export class CheckThresholds {
     this.#failures = limits.failuresBeforeCritical;
   }
 
-  /** Whether the recorded failures have reached `failures_before_warning`. */
+  /** Whether the number of consecutive failures has reached `failures_before_warning`. */
   get shouldWarn(): boolean {
     return this.#kind === "failure" && this.#warnAfter > 0 && this.#consecutive >= this.#warnAfter;
   }

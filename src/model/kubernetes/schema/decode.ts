@@ -7,7 +7,10 @@ import type { Field, ScalarType, StructType, ValueType } from "./table.ts";
 
 export interface DecodedObject {
   readonly value: Fields;
-  /** The paths of the fields that the schema does not have. They are not part of `value`. */
+  /**
+   * The paths of the input fields that the schema does not define. These fields are omitted from
+   * `value`.
+   */
   readonly unknownFields: readonly string[];
 }
 
@@ -169,8 +172,8 @@ function isUnset(key: string, { type }: Field, value: unknown): boolean {
 }
 
 /**
- * Reports whether a field has a default that must be filled in. The schema lists zero values as the
- * defaults of optional fields, but those fields are omitted when they are zero.
+ * Reports whether a field has a default that must be filled in. A zero default of an optional field
+ * does not count, because optional fields are omitted when they are zero.
  */
 function hasDefault(field: Field): boolean {
   return field.default !== undefined && (field.required || Boolean(field.default));

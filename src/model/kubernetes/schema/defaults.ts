@@ -113,8 +113,8 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
  */
 export function normalizeObject(input: unknown, type: StructType): Fields {
   const defaulted = applyDefaults(decodeObject(input, type).value, type);
-  // Apply defaults a second time, because a default can add a struct that has defaults of its own,
-  // in the schema or in `DEFAULTERS`.
+  // Apply defaults a second time. The first pass can add a struct whose own defaults, from the
+  // schema or from `DEFAULTERS`, are still missing.
   return asFields(applyDefaults(decodeObject(defaulted, type).value, type));
 }
 

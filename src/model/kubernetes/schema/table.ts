@@ -51,7 +51,7 @@ export interface StructType {
   /** The name without its package, such as `PodSpec`. */
   readonly name: string;
   readonly fields: ReadonlyMap<string, Field>;
-  /** Whether server-side apply treats the value as a whole. */
+  /** True if server-side apply replaces the whole value and does not merge its fields. */
   readonly atomic: boolean;
 }
 
@@ -81,8 +81,8 @@ export interface Field {
   readonly required: boolean;
   readonly default: unknown;
   /**
-   * The protobuf field numbers that lead to this field. There can be several, because some messages
-   * that are nested in protobuf are inlined in JSON.
+   * The path to this field, as protobuf field numbers. The path has several numbers if the field
+   * belongs to a message that is nested in protobuf but inlined in JSON.
    */
   readonly protobuf: readonly number[];
 }

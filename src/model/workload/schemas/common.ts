@@ -39,7 +39,10 @@ export function withDefault<T>(schema: Schema<T>, fallback: NoInfer<T>): Schema<
   return (value, path) => optional(schema)(value, path) ?? fallback;
 }
 
-/** Rejects the fields that `schema` would drop, because a dropped field could be a restriction. */
+/**
+ * Wraps a schema so that it rejects unknown fields. Silently dropping such a field could discard a
+ * restriction that the client requested.
+ */
 export function rejectUnknownFields<T>(schema: Schema<T>): Schema<T> {
   return (value, path) => {
     const decoded = schema(value, path);

@@ -45,7 +45,8 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
       .filter(({ kind }) => kinds.includes(kind))
       .map((removal) => attributeErrors(removal, () => removeObject(tx, removal, owner)));
 
-  // Remove services first, to free their ports. Remove the objects that services use last.
+  // Services are removed first, to free their ports. Networks and other objects that services
+  // depend on are removed last.
   const objects = [
     ...removeAll("route", "service"),
     ...applyAll("network", request.networks, applyNetwork),

@@ -18,7 +18,10 @@ import { deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
 
 interface Remover<Row> {
-  /** Returns why the object cannot be removed, or `undefined` if it is unused. */
+  /**
+   * Returns a message that describes what still uses the object and prevents its removal, or
+   * `undefined` if the object is unused.
+   */
   readonly describeUse?: (view: SwarmView, row: Row) => string | undefined;
   readonly remove: (tx: Transaction, row: Row) => void;
 }
@@ -61,7 +64,10 @@ function describeVolumeUse(view: SwarmView, { spec: { Name } }: VolumeRow): stri
   return user && `volume ${Name} is in use by service ${user.spec.Name}`;
 }
 
-/** The row of a bound volume stays until its node has deleted the data. */
+/**
+ * Deletes a volume. If the volume is bound to a node, it is only marked for removal, and its row
+ * remains until the node has deleted the data.
+ */
 function deleteVolume(tx: Transaction, row: VolumeRow): void {
   if (row.binding === undefined) tx.remove("volumes", row.id);
   else tx.put("volumes", { ...omitStoreMetadata(row), removing: true });

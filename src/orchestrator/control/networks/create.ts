@@ -17,7 +17,10 @@ import { checkNetworkOptions, listIgnoredOptions } from "./options.ts";
 
 /** Network names reserved by every engine. */
 const PREDEFINED = ["none", "default"];
-/** Docker's allocator adds this option whenever any IPAM options are set. */
+/**
+ * The IPAM option for serial address allocation. Docker adds it to every network that sets any IPAM
+ * options.
+ */
 const SERIAL = { "com.docker.network.ipam.serial": "true" };
 
 /** Validates a new network and adds it to the transaction. */

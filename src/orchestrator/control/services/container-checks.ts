@@ -30,7 +30,7 @@ export function checkUnique(what: string, names: readonly string[]): void {
   }
 }
 
-/** Validates the container options that go beyond version 1.41 of Docker's API. */
+/** Validates the container options that are not part of Docker API version 1.41. */
 export function checkContainerOptions(container: ContainerSpec, task: TaskSpec): void {
   const { OomScoreAdj = 0, CpuSet = "0", Platform = "linux", Ports = [] } = container;
   ensure(
@@ -96,7 +96,10 @@ export function checkFileSource(source: FileSource): void {
   );
 }
 
-/** Validates the source of a value, and returns whether it selects all entries of an object. */
+/**
+ * Validates the source of an environment variable or file. Returns true if the source selects all
+ * entries of a secret or config.
+ */
 function checkValueSource(
   what: string,
   { Value, Field, Data, Key }: EnvSource | FileSource,

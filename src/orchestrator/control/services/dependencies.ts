@@ -21,7 +21,10 @@ export function mapContainers(
   return { ...spec, TaskTemplate: mapTaskContainers(spec.TaskTemplate, change) };
 }
 
-/** Replaces network names with IDs. The service-level list applies only if the task has none. */
+/**
+ * Replaces network names in a service spec with IDs. The service's `Networks` list is used only if
+ * the task template lists no networks.
+ */
 export function resolveNetworks(view: SwarmView, spec: ServiceSpec): ServiceSpec {
   const resolve = (attachment: NetworkAttachmentConfig): NetworkAttachmentConfig => {
     const name = attachment.Target ?? "";
@@ -71,7 +74,9 @@ export function listFileReferences(
   );
 }
 
-/** Lists a task's references to secrets and configs that have entries. */
+/**
+ * Lists a task's references to key-value secrets and configs, which are those that have `Entries`.
+ */
 export function listEntryReferences(task: TaskSpec): readonly DataReference[] {
   const containers = listContainers(task);
   const sources = [

@@ -23,7 +23,7 @@ export function isHostName(text: string): boolean {
   return HOST_NAME.test(text);
 }
 
-/** Validates the fields of a service that go beyond version 1.41 of Docker's API. */
+/** Validates the service fields that are not part of Docker API version 1.41. */
 export function checkModelFields(spec: ServiceSpec): void {
   const { Mode, Identity, DependsOn = [], TaskTemplate: task } = spec;
   ensure(countDefined(...Object.values(Mode)) === 1, "must specify exactly one service mode");

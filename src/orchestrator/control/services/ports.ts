@@ -37,7 +37,9 @@ export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string
   }
 }
 
-/** Lists the ports that a service requests, and those that were allocated to it dynamically. */
+/**
+ * Lists the ports that a service holds: the ports in its spec and any dynamically allocated ports.
+ */
 function listHeldPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
   const requested = new Set((endpoint.spec.Ports ?? []).map(portKey));
   const dynamic = endpoint.ports.filter((port) => !requested.has(portKey(port)));

@@ -26,8 +26,8 @@ import type { Transaction } from "../transaction.ts";
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
 
 /**
- * Unbinds slots from the nodes that hold their local volumes, or binds them to the node to which
- * the operator has copied the data.
+ * Releases slots from the nodes that hold their local volumes. If the operator has copied the data
+ * to another node, the slots are bound to that node.
  */
 export function releaseSlots(
   tx: Transaction,

@@ -39,9 +39,9 @@ export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void
 }
 
 /**
- * Returns the volume bindings that a new service inherits from a removed service with the same name
- * and a shared volume. If a slot's former node is not eligible, the slot starts unbound and a
- * warning is returned.
+ * Returns the volume bindings that a new service inherits from a removed service. The two services
+ * must have the same name and at least one volume in common. If a slot's former node is not
+ * eligible, the slot starts unbound and the result includes a warning.
  */
 export function inheritVolumeBindings(
   view: SwarmView,

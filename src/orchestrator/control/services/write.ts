@@ -77,7 +77,10 @@ export function insertService(
   return { id, warnings: inherited.warnings };
 }
 
-/** Stores the result of a user's change, which makes earlier versions of the service stale. */
+/**
+ * Applies a user's change to a service and adds the result to the transaction. Version numbers from
+ * before the change become stale.
+ */
 export function reviseService(
   tx: Transaction,
   row: ServiceRow,

@@ -42,7 +42,10 @@ export function resolveField(
   return { Value: key === undefined ? formatMap(map) : (getOwn(map, key) ?? "") };
 }
 
-/** Resolves a `resourceFieldRef`, rounding up. An amount that is not set is 0. */
+/**
+ * Returns the value of a `resourceFieldRef`, rounded up. Returns 0 if the referenced request or
+ * limit is not set.
+ */
 export function resolveResource(
   pod: PodContext,
   selector: ResourceFieldSelector,

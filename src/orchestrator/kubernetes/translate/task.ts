@@ -24,7 +24,10 @@ import { toDataReference, translateVolumes } from "./volumes.ts";
 /** The container label that records which pod template a task was translated from. */
 const REVISION_LABEL = "io.kvorum.revision";
 const CLUSTER_DOMAIN = "cluster.local";
-/** Leaves room for the suffix of a generated pod name within a host name. */
+/**
+ * Maximum length of the prefix of a generated pod name. The prefix and the suffix together must fit
+ * in a host name.
+ */
 const MAX_GENERATED_PREFIX_LENGTH = 55;
 const RESTARTS = { Always: "always", OnFailure: "on-failure", Never: "never" } as const;
 
@@ -151,8 +154,8 @@ function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpe
 }
 
 /**
- * Returns the sum over the containers that run together, or the amount of the largest init
- * container if that is greater.
+ * Returns a pod's effective resource requests. For each resource, this is the sum over the
+ * containers that run concurrently, or the largest request of an init container if that is greater.
  */
 function sumRequests({ containers, initContainers = [] }: PodSpec): Resources {
   const getRequests = ({ resources }: Container): Resources =>

@@ -4,7 +4,10 @@ import { secondsToNanos } from "./units.ts";
 
 type Budget = NonNullable<UpdateConfig["Budget"]>;
 
-/** Resolves percentages against the replica count. At least one pod can always be replaced. */
+/**
+ * Converts `maxSurge` and `maxUnavailable` to pod counts, resolving percentages against the replica
+ * count. The result always allows at least one pod to be replaced.
+ */
 export function resolveBudget(
   update: RollingUpdate | undefined,
   replicas: number,

@@ -15,7 +15,10 @@ const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   backoff: "waits to be restarted",
 };
 
-/** Describes the containers of a task that wait, fail a probe or have restarted. */
+/**
+ * Returns a description of each container in a task that is waiting, is failing a probe or has
+ * restarted.
+ */
 export function describeContainers({ spec, status }: TaskRow): readonly string[] {
   const specs = listContainers(spec);
   return (status.containers ?? []).flatMap((container, position) => {

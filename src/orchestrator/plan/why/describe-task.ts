@@ -64,8 +64,8 @@ function describeEnded({ status, reason }: TaskRow, name: string): string {
 }
 
 /**
- * Descriptions of why a task was stopped. They are prepended to stop messages that do not include
- * the cause.
+ * Maps each cause of a task stop to a description. The description is prepended to a stop message
+ * that does not already state the cause.
  */
 const CAUSES: Readonly<Partial<Record<TaskReasonBy, string>>> = {
   update: "the service is updated",

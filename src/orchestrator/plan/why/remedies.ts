@@ -48,8 +48,9 @@ export function suggestSchedulingFixes(
     (a, b) => a.filters.length - b.filters.length || b.hosts.length - a.hosts.length,
   );
   if (nearest === undefined) return ["Add a node: the cluster has none that could run it"];
-  // If some nodes fail only one filter, fixing any one of those groups is enough. Otherwise the
-  // user must apply all fixes to the same node.
+  // If there are groups of nodes that fail only one filter, list a fix for each group, since any
+  // one fix is enough. Otherwise, list the fixes for the group that fails the fewest filters. The
+  // user must apply all of those fixes to the same node.
   const alternatives =
     nearest.filters.length === 1
       ? [...groups.values()].filter(({ filters }) => filters.length === 1)

@@ -34,7 +34,7 @@ describe("anti-entropy", () => {
     assert.equal(catalog.writes.at(-1), "service:web=passing");
   });
 
-  it("syncs only the latest check output after check_update_interval when the status is unchanged", async () => {
+  it("delays output-only check changes by check_update_interval, then syncs the latest output", async () => {
     const { agent, catalog, clock } = await startAgent({
       settings: { checkUpdateIntervalMs: 10_000, fullSyncIntervalMs: 1_000_000 },
     });

@@ -71,7 +71,7 @@ describe("health checks", () => {
     assert.equal(agent.checks("Status == passing").length, 300);
   });
 
-  it("limits concurrent scripts without letting hung ones block other checks", async () => {
+  it("limits the number of concurrent script checks, and does not let hung scripts block other checks", async () => {
     let started = 0;
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
@@ -242,7 +242,7 @@ describe("health checks", () => {
     assert.equal(agent.services().length, 0);
   });
 
-  it("measures how long a check has been critical from its first critical result, using a monotonic clock", async () => {
+  it("starts the deregistration timer at the first critical result and ignores wall clock changes", async () => {
     const { agent, clock } = await startAgent({
       settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 },
     });

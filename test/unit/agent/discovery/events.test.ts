@@ -13,7 +13,10 @@ import { TestLog } from "../../api/consul/scripted-backend.ts";
 const EMPTY_EVENT = { payload: new Uint8Array(), nodeFilter: "", serviceFilter: "", tagFilter: "" };
 const ID = "15d63cc5-7ac7-ccc0-1572-9b45bddd3d37";
 
-/** Creates a `UserEvents` that receives its own events, as in a single-member pool. */
+/**
+ * Creates a `UserEvents` instance that receives every event that it fires, as if it were the only
+ * member of the gossip pool.
+ */
 function createEvents(changes: Partial<UserEventsOptions> = {}): {
   readonly events: UserEvents;
   readonly asked: unknown[];

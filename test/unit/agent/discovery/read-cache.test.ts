@@ -131,7 +131,7 @@ describe("ReadCache", () => {
     assert.deepEqual([hit, response.meta.index], [true, 9]);
   });
 
-  it("blocks an up-to-date client until the index changes or its wait expires", async () => {
+  it("blocks a client that already has the latest index until the index changes or the wait time expires", async () => {
     const { backend, clock, services } = createFixture();
     const first = services();
     await backend.answer(tagsAt(5));

@@ -104,7 +104,7 @@ describe("agent registrations", () => {
     );
   });
 
-  it("uses the status of the last definition when check IDs are duplicated, unless the check already exists", async () => {
+  it("takes a new check's status from the last definition with its ID, and keeps an existing check's status", async () => {
     const { agent } = await startAgent();
     const several = (...statuses: readonly string[]) =>
       agent.registerService(
@@ -120,7 +120,7 @@ describe("agent registrations", () => {
     assert.equal(status(), "warning");
   });
 
-  it("updates the catalog when a service is renamed, but leaves the name and tags on its local check unchanged", async () => {
+  it("renames a service in the catalog but keeps the old service name and tags on the agent's local check", async () => {
     const { agent, clock, catalog } = await startAgent();
     await agent.registerService(
       service("web", { id: "w", tags: ["a"], checks: [TTL] }),
@@ -203,7 +203,7 @@ describe("sidecars", () => {
     assert.equal(ports().length, 2);
   });
 
-  it("preserves the kind and Connect settings, and validates only checks and metadata", async () => {
+  it("preserves a sidecar's kind and Connect settings, and validates only the sidecar's checks and metadata", async () => {
     const { agent } = await startAgent();
     const withSidecar = (changes: Partial<ServiceDefinition>) =>
       agent.registerService(
@@ -229,7 +229,7 @@ describe("sidecars", () => {
     });
   });
 
-  it("keeps a separately registered service whose name matches a sidecar's", async () => {
+  it("does not deregister an independent service that is named like the sidecar of a deregistered service", async () => {
     const { agent } = await startAgent();
     await agent.registerService(service("a", { port: 80 }), KEEP_EXISTING_CHECKS);
     await agent.registerService(service("a-sidecar-proxy", { port: 81 }), KEEP_EXISTING_CHECKS);
@@ -250,7 +250,7 @@ describe("configured definitions", () => {
     check: { id: "own", ttl: "10s", deregister_critical_service_after: "10m" },
   };
 
-  it("removes dropped definitions on reload and keeps API registrations", async () => {
+  it("deregisters definitions that were removed from the configuration on reload, but keeps API registrations", async () => {
     const { agent, clock } = await startAgent({
       definitions: {
         services: [web, { name: "db" }],

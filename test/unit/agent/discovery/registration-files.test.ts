@@ -49,7 +49,7 @@ const persistedService = (tag: string) => ({
 });
 
 describe("RegistrationFiles", () => {
-  it("coalesces saves made during a write into one further write", async () => {
+  it("combines all saves that arrive during a write into a single follow-up write", async () => {
     const disk = new BlockingDisk();
     const registrationFiles = new RegistrationFiles({
       directory: "d",
@@ -69,7 +69,7 @@ describe("RegistrationFiles", () => {
     assert.match([...disk.content.values()].join(), /"four"/);
   });
 
-  it("keeps a save that follows a delete on a slow disk", async () => {
+  it("keeps the file when a service is deleted and then saved again on a slow disk", async () => {
     const disk = new BlockingDisk();
     const registrationFiles = new RegistrationFiles({
       directory: "d",

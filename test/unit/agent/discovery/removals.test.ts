@@ -22,7 +22,7 @@ const NO_WEB = "here disk; there disk; files 1";
 const NO_DISK = "here beat,web; there beat,web; files 1";
 
 describe("removal from the catalog", () => {
-  it("does not restore a service whose registration response was lost", async () => {
+  it("does not restore a removed service even if the agent never received the response to its registration", async () => {
     const fixture = await RemovalFixture.create();
     await fixture.start();
     await fixture.agent.registerCheck(DISK);
@@ -53,7 +53,7 @@ describe("removal from the catalog", () => {
   });
 
   for (const restarts of [false, true]) {
-    it(`keeps a re-registered service when an earlier snapshot is restored${restarts ? ", across a restart" : ""}`, async () => {
+    it(`keeps a re-registered service when an earlier snapshot is restored${restarts ? ", even if the agent has restarted" : ""}`, async () => {
       const fixture = await startWithWebService();
       for (const what of [{ serviceId: "web" }, { checkId: "disk" }]) await fixture.remove(what);
       await fixture.fullSync();
@@ -81,7 +81,7 @@ describe("removal from the catalog", () => {
     await fixture.waitForState(NO_WEB);
   });
 
-  it("keeps the service after a false removal notification", async () => {
+  it("keeps the service if the agent is notified of a removal that did not happen", async () => {
     const fixture = await startWithWebService();
     fixture.agent.verifyRemoval({ serviceId: "web", checkId: "" });
     await fixture.fullSync();
@@ -100,7 +100,7 @@ describe("removal from the catalog", () => {
     await fixture.waitForState(NO_WEB);
   });
 
-  it("does not restore a service that was removed during a partition when its check changes", async () => {
+  it("does not let a check update restore a service that was removed during a partition", async () => {
     const fixture = await startWithWebService();
     fixture.cut = true;
     await fixture.remove({ serviceId: "web" });
@@ -162,7 +162,7 @@ describe("removal from the catalog", () => {
 });
 
 describe("registration after a removal", () => {
-  it("overrides the removal across a partition and a restart, even if the definition is unchanged", async () => {
+  it("overrides the removal even if the agent is partitioned, restarts and registers the same definition", async () => {
     for (const again of [WEB, { ...WEB, port: 81 }]) {
       const fixture = await startWithWebService();
       fixture.cut = true;
@@ -184,7 +184,7 @@ describe("registration after a removal", () => {
     await fixture.waitForState(ALL);
   });
 
-  it("can be removed again", async () => {
+  it("allows the re-registered service to be removed again", async () => {
     const fixture = await startWithWebService();
     for (let round = 0; round < 3; round++) {
       await fixture.remove({ serviceId: "web" });

@@ -16,7 +16,7 @@ after(() => Promise.all(folders.map((each) => rm(each, { recursive: true }))));
 const TTL = check({ ttlMs: 60_000 });
 
 describe("checks after an agent restart", () => {
-  it("restores a TTL update for its remaining time and marks other checks critical", async () => {
+  it("restores a TTL check's last status until the TTL expires, and marks checks without an update as critical", async () => {
     const dataDir = await createTempDir();
     const first = await startAgent({ directory: dataDir });
     await first.agent.registerService(

@@ -73,7 +73,7 @@ function summary({ tasks, secrets }: Assignments): readonly string[] {
 }
 
 describe("assignment deltas", () => {
-  it("includes secrets that tasks reference by name and volumes that are bound to the node", async () => {
+  it("include the secrets that tasks reference by name, and the volumes that are bound to the node", async () => {
     const { fixture, read } = createFixture();
     const next = createSeededRandom(11);
     const toVersions = ({ secrets, volumes = [] }: Assignments): readonly string[] =>

@@ -65,7 +65,7 @@ const ids = ({ value }: ReadResponse<Assignments>): readonly string[] =>
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("AssignmentWatcher", () => {
-  it("shares one query between readers, using the leader first and stale reads afterwards", async () => {
+  it("shares one query between readers, sends the first query to the leader, and then uses stale reads", async () => {
     const { asked, end, work } = createFixture();
     const first = Promise.all([work.read(0, end.signal), work.read(0, end.signal)]);
     asked[0]?.answer.settle(response(5, { tasks: [createTask("a", 4)] }));
@@ -86,7 +86,7 @@ describe("AssignmentWatcher", () => {
     );
   });
 
-  it("refetches from the leader if a server lags, and returns unchanged assignments after a wait", async () => {
+  it("refetches from the leader if a server lags, and returns the cached assignments if a query reports no change", async () => {
     const { asked, end, work } = createFixture();
     const first = work.read(0, end.signal);
     asked[0]?.answer.settle(response(5, { tasks: [createTask("a", 4)] }));

@@ -144,7 +144,7 @@ async function collectTexts(logs: AsyncIterable<TaskLogs>): Promise<readonly str
 }
 
 describe("service logs", { timeout: 60_000 }, () => {
-  it("collects logs from all nodes, reports unresponsive ones and ends", async () => {
+  it("collects logs from all nodes, reports unresponsive nodes, and then ends the stream", async () => {
     const cluster = new Cluster();
     cluster.node("a", {
       one: () => emitLines("1", "2"),

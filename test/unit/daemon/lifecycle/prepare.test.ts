@@ -16,7 +16,7 @@ describe("prepareCluster", () => {
   const dataDir = join(folder, "data");
   const files = new RealFiles();
 
-  it("writes a bootstrap membership that matches the join tokens, and rejects a second run", async () => {
+  it("writes a membership file whose CA and secrets match the join tokens, and fails if it is run again", async () => {
     const platform = { clock: realClock, random: new SystemRandom(), files };
     const request = {
       config: { ...createServerConfig(1), dataDir },

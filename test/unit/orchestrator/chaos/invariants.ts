@@ -80,8 +80,8 @@ function checkUnexpectedStop(
 }
 
 /**
- * Detects a slot that has too many desired tasks. The limit is what the update order allows, plus
- * one for a task on a lost node that came back.
+ * Detects a slot in which too many tasks have the desired state `running`. The update order
+ * determines the limit. One extra task is allowed if a lost node has returned.
  */
 function checkSlotCounts(view: SwarmView, touched: ReadonlySet<string>): string | undefined {
   for (const [id, service] of view.services.entries()) {

@@ -59,7 +59,7 @@ function checkBudget(
   const stopped = written.filter(
     (task) => !shouldTaskRun(task) && ["update", "rollback"].includes(task.reason?.by ?? ""),
   );
-  // A drain stops tasks regardless of the budget.
+  // Draining a node stops its tasks even if that exceeds the update budget.
   const isDrained = ({ nodeId }: TaskRow): boolean =>
     view.nodes.get(nodeId)?.spec.Availability === "drain";
   const before = view.tasksOfService(id).filter((task) => isServing(view, task));

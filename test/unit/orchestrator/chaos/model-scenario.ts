@@ -76,7 +76,8 @@ export async function runModelScenario(
     for (const name of NAMES)
       if (swarm.service(name).spec.TaskTemplate.ContainerSpec?.Image === "broken")
         swarm.setImage(name, "app:fixed");
-    // Wait long enough for a new leader to let the restart grace period of a stopped agent expire.
+    // Wait until the restart grace period of any stopped agent has expired, even after a leader
+    // change.
     await run(40_000);
     violation ??= findUnconvergedService(swarm.view, NAMES);
     const { index } = swarm.view;

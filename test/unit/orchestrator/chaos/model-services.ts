@@ -4,7 +4,10 @@ import type { SwarmView } from "../../../../src/server/state/index.ts";
 import type { Behaviour } from "../support/fake-node.ts";
 import { budget, replicas, updateConfig } from "../support/workloads.ts";
 
-/** The volume objects of the services below. `ordered` has at most three replicas. */
+/**
+ * The volumes that the services below use. There are three `data` volumes because the service named
+ * `ordered` has at most three replicas.
+ */
 export const MODEL_VOLUMES = ["data-0", "data-1", "data-2", "shared"] as const;
 
 /**
@@ -48,8 +51,8 @@ export function buildModelServices(Image: string): readonly ServiceSpec[] {
 }
 
 /**
- * Returns an exit behavior that completes job tasks after `jobMs` and delegates all other tasks to
- * `ends`.
+ * Wraps the `ends` callback so that job tasks complete after running for `jobMs`. In all other
+ * cases, `ends` decides whether a task exits.
  */
 export function completeJobs(jobMs: number, ends: Behaviour["ends"]): Behaviour["ends"] {
   return (task, ranMs) =>
@@ -57,8 +60,8 @@ export function completeJobs(jobMs: number, ends: Behaviour["ends"]): Behaviour[
 }
 
 /**
- * Returns a description of the first named service whose tasks do not match its stored spec, or
- * `undefined`.
+ * Describes the first service in `names` whose tasks do not match its stored spec. Returns
+ * `undefined` if all services match.
  */
 export function findUnconvergedService(
   view: SwarmView,

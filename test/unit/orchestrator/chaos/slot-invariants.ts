@@ -2,7 +2,10 @@ import type { ServiceRow, TaskRow } from "../../../../src/model/index.ts";
 import type { SwarmView } from "../../../../src/server/state/index.ts";
 import type { FakeNode } from "../support/fake-node.ts";
 
-/** Checks invariants of slots against the containers that really run, not against the store. */
+/**
+ * Checks slot invariants. The checks use the containers that are running on the fake nodes, not the
+ * task states in the store.
+ */
 export class SlotInvariants {
   /** For each slot with a volume, the node that has its data. */
   readonly #dataNodes = new Map<string, string>();

@@ -225,7 +225,7 @@ describe("Docker's view of objects from other front ends", () => {
     await assert.rejects(apply(swarm, { remove: [{ kind: "service", name: "a" }] }), message);
   });
 
-  it("hides a secret that has key-value entries from Docker clients and other owners", async () => {
+  it("hides a key-value secret from Docker clients and from projects that do not own the secret", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, { secrets: [{ Name: "keys", Entries: { a: DATA } }] });
     assert.deepEqual(await swarm.requestOk("GET /secrets"), []);

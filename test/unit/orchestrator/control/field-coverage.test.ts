@@ -172,7 +172,7 @@ async function findOutcome(swarm: ApiSwarm, fields: Json): Promise<Outcome | "dr
 
 describe("the service fields of the Engine API", () => {
   for (const [outcome, samples] of Object.entries(FIELDS))
-    it(`are ${outcome} when the coverage table lists them as ${outcome}`, async () => {
+    it(`match the coverage table for the outcome "${outcome}"`, async () => {
       await using swarm = new ApiSwarm();
       const data = { Name: "data", Data: "YQ==" };
       const network = { Name: "net", Driver: "overlay" };

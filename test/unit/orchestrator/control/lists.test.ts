@@ -6,7 +6,7 @@ import { type JsonValue, writeJson, writeLargeJson } from "../../../../src/lib/u
 import { ApiSwarm } from "./support.ts";
 
 describe("large list responses", () => {
-  it("returns the same JSON when pre-encoded, for any filter result", async () => {
+  it("returns the same JSON with and without pre-encoding, whether the filter matches many, one or no tasks", async () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
     swarm.addService("web", { Mode: { Replicated: { Replicas: 100 } } });

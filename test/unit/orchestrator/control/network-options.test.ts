@@ -88,7 +88,7 @@ describe("network options", () => {
 });
 
 describe("subnets that contain a node's address", () => {
-  it("skips them in automatic allocation and warns when one is requested", async () => {
+  it("are skipped by automatic allocation, and cause a warning when requested explicitly", async () => {
     await using swarm = new ApiSwarm();
     swarm.addCluster();
     const status = { state: "down", message: "", address: "10.0.1.15" } as const;

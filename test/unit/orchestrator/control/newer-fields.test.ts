@@ -21,7 +21,7 @@ const withContainer = (ContainerSpec: object) =>
   minimalService("web", { TaskTemplate: { ContainerSpec } });
 
 describe("service fields of API versions after 1.41", () => {
-  it("stores and returns them without warnings", async () => {
+  it("are stored and returned without warnings", async () => {
     await using swarm = new ApiSwarm();
     const created = await swarm.requestOk("POST /services/create", withContainer(CONTAINER));
     assert.equal(created["Warnings"], undefined);
@@ -53,7 +53,7 @@ describe("service fields of API versions after 1.41", () => {
     { Type: "bind", Source: "/srv", BindOptions: { ReadOnlyForceRecursive: true } },
     { Type: "tmpfs", TmpfsOptions: { Options: [["noexec"]] } },
   ])
-    it(`refuses a restriction of a ${mount.Type} mount that it cannot apply`, async () => {
+    it(`rejects a ${mount.Type} mount that has an unsupported security option`, async () => {
       await using swarm = new ApiSwarm();
       const body = withContainer({ Image: "idle:1", Mounts: [{ ...mount, Target: "/d" }] });
       assert.match(

@@ -51,7 +51,7 @@ function service(name: string, container: object, task: object = {}) {
 }
 
 describe("container options of a process service", () => {
-  it("accepts each option or names it in the error", async () => {
+  it("accepts each supported option, and rejects each unsupported option with an error that names it", async () => {
     await using swarm = new ApiSwarm();
     for (const [field, [value, rejectedAs]] of Object.entries(FIELDS)) {
       const { status, body } = await swarm.request(

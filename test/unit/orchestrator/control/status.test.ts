@@ -5,7 +5,10 @@ import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./support.ts";
 
-/** Each mode runs one task on each of two nodes, and at most one per node. */
+/**
+ * The service modes to test. In every mode, the service runs exactly one task on each of the two
+ * nodes.
+ */
 const MODES: readonly (readonly [
   name: string,
   mode: ServiceMode,

@@ -80,7 +80,7 @@ describe("swarm API", () => {
     assert.equal(root(await rotated(1)), root(after));
   });
 
-  it("requires a token to readmit a removed node, unless it left gracefully", async () => {
+  it("requires a join token when a removed node rejoins, unless the node had left gracefully", async () => {
     await using swarm = await createSwarm();
     for (const name of ["gone", "left"]) {
       swarm.addNode(name);

@@ -125,7 +125,7 @@ describe("StatefulSets", () => {
     assert.equal(swarm.view.volumes.size - countRemoving(), 1);
   });
 
-  it("adopts pods that were left running by a deletion with the orphan policy", async () => {
+  it("adopts the orphaned pods when a StatefulSet is deleted with the orphan policy and then recreated", async () => {
     await using swarm = await KubeSwarm.start();
     swarm.apply("StatefulSet", "db", set);
     await swarm.run(2500);

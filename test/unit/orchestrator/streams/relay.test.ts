@@ -123,7 +123,7 @@ describe("stream relay", () => {
     await assert.rejects(harness.relay.send(offer?.key ?? "", []), { code: "permission-denied" });
   });
 
-  it("does not wake a node that is polling", async () => {
+  it("sends no wake-up event to a node that is already polling for streams", async () => {
     const harness = new Harness();
     const offers = harness.relay.accept("node");
     void harness.open();

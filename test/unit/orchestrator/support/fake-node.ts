@@ -18,7 +18,10 @@ export interface Behaviour {
   ends(task: TaskRow, ranMs: number): "complete" | "failed" | undefined;
   /** Returns whether a running task is ready, or `undefined` if it reports no readiness. */
   ready?(task: TaskRow, ranMs: number): boolean | undefined;
-  /** Returns how often the container of a task that reports readiness has restarted in place. */
+  /**
+   * Returns the number of times that a task's container has restarted. This applies only to tasks
+   * that report readiness.
+   */
   restarts?(task: TaskRow, ranMs: number): number;
 }
 

@@ -46,7 +46,7 @@ export function budget(MaxSurge: number, MaxUnavailable: number): UpdateConfig {
   return updateConfig({ Budget: { MaxSurge, MaxUnavailable } });
 }
 
-/** Returns the tasks that should run and have not ended, by slot. */
+/** Returns the tasks that should run and have not ended, sorted by slot number. */
 export function listActive(swarm: FakeSwarm, service: string): readonly TaskRow[] {
   return swarm
     .tasks(service)

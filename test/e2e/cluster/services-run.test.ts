@@ -79,7 +79,8 @@ describe("services on a dev agent", { timeout: 120_000 }, () => {
     assert.match(out, /\njob progress: 2 out of 2 complete\njob: complete\n$/);
     assert.match(
       (await kvorum("service", "logs", "job")).out,
-      /^job\.[12]\.[a-z0-9]{12}@one {4}\| done\njob\.[12]\.[a-z0-9]{12}@one {4}\| done\n$/,
+      // As in Swarm, a job's slots start at 0, and slot 0 is shown as the node ID.
+      /^(job\.(1|[a-z0-9]{25})\.[a-z0-9]{12}@one {4}\| done\n){2}$/,
     );
     assert.equal((await kvorum("service", "rm", "job")).code, 0);
   });

@@ -30,6 +30,8 @@ const rm = [
 ];
 export default {
   title: "variable interpolation in Compose files, and merging of multiple files",
+  // The CLI visits services and networks in random order, so each input has at most one error, and
+  // a deployment that fails has only one service.
   files: {
     "vars.yml": body([
       "PLAIN: $TAG",
@@ -47,11 +49,11 @@ export default {
     ]),
     ...Object.fromEntries(bad.map((b, i) => [`bad-${i}.yml`, body([`A: '${b}'`])])),
     "types.yml":
-      'version: "3.8"\nservices:\n  app:\n    image: idle:${TAG}\n    read_only: ${RO}\n    ports: ["${PORT}:80"]\n    deploy:\n      replicas: ${N}\n      resources: { limits: { cpus: "${CPU:-0.5}" } }\n    networks: [a]\nnetworks:\n  a:\n    attachable: ${RO}\n    name: net-${TAG}\n',
+      'version: "3.8"\nservices:\n  app:\n    image: idle:${TAG}\n    read_only: ${RO}\n    ports: ["${PORT}:80"]\n    deploy:\n      replicas: ${N}\n      resources: { limits: { cpus: "${CPU:-0.5}" } }\n    networks: [a]\nnetworks:\n  a:\n    attachable: ${ATTACHABLE:-true}\n    name: net-${TAG}\n',
     "base.yml":
       'version: "3.8"\nservices:\n  app:\n    image: idle:1\n    command: ["sleep", "1000"]\n    environment: { A: base, B: base }\n    ports: ["8000:80"]\n    labels: { a: base }\n    networks: [one]\n    volumes: ["data:/data"]\n    deploy: { replicas: 0, labels: { x: base }, placement: { constraints: [node.role == manager] } }\nnetworks:\n  one:\n  two:\nvolumes:\n  data:\n',
     "over.yml":
-      'version: "3.8"\nservices:\n  app:\n    image: idle:2\n    command: ["sleep", "2000"]\n    environment: ["B=over", "C=over"]\n    ports: ["8001:81"]\n    labels: { a: over, b: over }\n    networks: [two]\n    volumes: ["other:/data", "other:/more"]\n    deploy: { labels: { z: over }, placement: { constraints: [node.labels.a == b] } }\n  more:\n    image: idle:3\n    deploy: { replicas: 0 }\nvolumes:\n  other:\n',
+      'version: "3.8"\nservices:\n  app:\n    image: idle:2\n    command: ["sleep", "2000"]\n    environment: ["B=over", "C=over"]\n    ports: ["8001:81"]\n    labels: { a: over, b: over }\n    networks: [two, default]\n    volumes: ["other:/data", "other:/more"]\n    deploy: { labels: { z: over }, placement: { constraints: [node.labels.a == b] } }\nvolumes:\n  other:\n',
     "older.yml": 'version: "3.3"\nservices:\n  app:\n    image: idle:3\n',
     "part.yml": 'version: "3.8"\nservices:\n  app:\n    environment: { D: part }\n',
     "anchors.yml":

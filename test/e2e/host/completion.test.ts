@@ -24,7 +24,7 @@ describe("completion", () => {
 
   it("completes commands and subcommands", async () => {
     assert.deepEqual(await complete("kvorum "), Object.keys(COMMANDS).sort());
-    assert.deepEqual(await complete("kvorum k"), ["keygen", "keyring", "kv"]);
+    assert.deepEqual(await complete("kvorum k"), ["keygen", "keyring", "kubeconfig", "kv"]);
     assert.deepEqual(await complete("kvorum kv "), ["delete", "export", "get", "import", "put"]);
     assert.deepEqual(await complete("kvorum operator raft list"), ["list-peers"]);
   });

@@ -29,7 +29,12 @@ const SERVICES = [
   service("near", 8081, { nodeId: "here", host: "10.9.1.1", port: 40001 }),
 ];
 const LOCAL_TASKS = [
-  { spec: {}, networks: [], ports: ports(80, 8081), status: { state: "running", ports: ports(80, 40001) } },
+  {
+    spec: {},
+    networks: [],
+    ports: ports(80, 8081),
+    status: { state: "running", ports: ports(80, 40001) },
+  },
   {
     spec: {},
     networks: [],

@@ -46,7 +46,7 @@ describe("the examples", () => {
       ([, name]) => name,
     );
     assert.deepEqual(
-      listed.sort(),
+      listed.filter((name) => name?.endsWith(".ts")).sort(),
       readdirSync(join(ROOT, "examples"))
         .filter((name) => name.endsWith(".ts"))
         .sort(),

@@ -78,6 +78,9 @@ for (const { agent, program, lines } of [
   });
 }
 
+/** The flag that Consul added to a command after 1.8.7. */
+const LATER_FLAGS: Readonly<Record<string, string>> = { watch: "  -filter=<string>" };
+
 describe("command help compared with Consul's", () => {
   const commands =
     "catalog nodes,catalog services,event,exec,keyring,kv get,kv put,lock,maint,members,monitor,operator autopilot set-config,services register,watch";
@@ -87,7 +90,9 @@ describe("command help compared with Consul's", () => {
       const argv = [...command.split(" "), "-h"];
       const extractFlags = ({ code, out }: Outcome): readonly (string | number)[] => [
         code,
-        ...out.split("\n").filter((line) => line.startsWith("  -")),
+        ...out
+          .split("\n")
+          .filter((line) => line.startsWith("  -") && line !== LATER_FLAGS[command]),
       ];
       assert.deepEqual(extractFlags(await kvorum(argv)), extractFlags(await runConsul(argv, {})));
     });

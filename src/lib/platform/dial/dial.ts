@@ -21,7 +21,7 @@ export async function dial({ host, port }: DialTarget, limits: DialLimits): Prom
 export async function dialSecure(
   target: TlsDialTarget,
   limits: DialLimits,
-  connect = dial,
+  connect: typeof dial = dial,
 ): Promise<TLSSocket> {
   const { upgradeToTls: secure } = await import("./secure.ts");
   return secure(await connect(target, limits), target, limits.signal);

@@ -288,7 +288,7 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     description,
     parameters: INSTANCE_PARAMETERS,
     body: NO_BODY,
-    responses: { 200: "A list of instances", 400: "A parameter is at fault" },
+    responses: { 200: "A list of instances", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);

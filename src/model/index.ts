@@ -36,6 +36,7 @@ export {
 } from "./offered-addresses.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";
+export * from "./overview.ts";
 export {
   IGNORE_REMOVALS_CUTOFF,
   type RemovalCutoffs,

@@ -1,0 +1,137 @@
+/**
+ * The cluster overview. These types are also the JSON of `GET /v1/internal/ui/overview`. Times are
+ * Unix milliseconds, and an empty string means that a field does not apply.
+ */
+export interface Overview {
+  /** The time on the server that built the overview. */
+  readonly Now: number;
+  readonly Quorum: OverviewQuorum;
+  /** True if the cluster uses the orchestrator and the token may read its objects. */
+  readonly Orchestrated: boolean;
+  /** Ordered by severity, then from newest to oldest. */
+  readonly Problems: readonly Problem[];
+  readonly Rollouts: readonly Rollout[];
+  /** Ordered by name. */
+  readonly Nodes: readonly OverviewNode[];
+  /** Counts that include the entries beyond each list's limit. */
+  readonly Totals: OverviewTotals;
+}
+
+export interface OverviewTotals {
+  readonly Problems: number;
+  readonly Rollouts: number;
+  readonly Nodes: number;
+  /** Services of the orchestrator. */
+  readonly Services: number;
+  readonly RunningTasks: number;
+}
+
+export interface OverviewQuorum {
+  /** The leader's name. If it is empty, the rest of the overview may be out of date. */
+  readonly Leader: string;
+  readonly Voters: number;
+  /** How many more voters can fail before the cluster loses its quorum. */
+  readonly FailureTolerance: number;
+  /** The servers that the token may read. */
+  readonly Servers: readonly {
+    readonly Name: string;
+    readonly Leader: boolean;
+    readonly Voter: boolean;
+    readonly Healthy: boolean;
+  }[];
+}
+
+export type ProblemCode =
+  | "no-leader"
+  | "server-unhealthy"
+  | "node-down"
+  | "node-draining"
+  | "engine-down"
+  | "check-failing"
+  | "unschedulable"
+  | "dependency-unmet"
+  | "image-pull-failed"
+  | "out-of-memory"
+  | "crash-loop"
+  | "task-failed"
+  | "task-unhealthy"
+  | "task-unready"
+  | "replicas-missing"
+  | "update-paused"
+  | "update-stalled"
+  | "update-rolled-back"
+  | "rollback-paused"
+  | "job-failed"
+  | "workload-invalid";
+
+/** Something unhealthy. A service has at most one problem per code. */
+export interface Problem {
+  readonly Code: ProblemCode;
+  /** A warning needs attention, but the service or cluster still works. */
+  readonly Severity: "critical" | "warning";
+  /** The orchestrator's service, or the catalog's service for `check-failing`. */
+  readonly Service: string;
+  readonly Node: string;
+  /** The untranslated cause, from the scheduler, the engine or a check. */
+  readonly Message: string;
+  /** How many tasks, failures or checks the problem stands for. */
+  readonly Count: number;
+  /** When the problem last occurred or began, if that is known. */
+  readonly At?: number;
+  /** The most recently affected task, whose logs explain a failure. */
+  readonly TaskID?: string;
+  /** The affected container, if the task names its containers. */
+  readonly Container?: string;
+  readonly ExitCode?: number;
+  /** The memory limit, for `out-of-memory`. */
+  readonly MemoryBytes?: number;
+  /** The image, for `image-pull-failed`. */
+  readonly Image?: string;
+  /** The number of nodes that each scheduler filter excluded, for `unschedulable`. */
+  readonly Excluded?: Readonly<Record<string, number>>;
+  /** The service's ready and desired tasks. */
+  readonly Ready?: number;
+  readonly Desired?: number;
+  /** The check's name, for `check-failing`. */
+  readonly Check?: string;
+  /** The Kubernetes object as `Kind namespace/name`, for `workload-invalid`. */
+  readonly Resource?: string;
+}
+
+/** An update or rollback that has not finished. */
+export interface Rollout {
+  readonly Service: string;
+  readonly State: "updating" | "awaiting-promotion" | "rolling-back";
+  readonly StartedAt: number;
+  readonly Desired: number;
+  /** Ready tasks of the new version. */
+  readonly Updated: number;
+  /** Running tasks of earlier versions. */
+  readonly Outdated: number;
+}
+
+export interface OverviewNode {
+  /** The agent's name in the catalog. */
+  readonly Name: string;
+  /** The orchestrator's node ID, or empty if the node does not run tasks. */
+  readonly ID: string;
+  readonly Server: boolean;
+  readonly Status: "ready" | "down" | "draining" | "paused";
+  readonly Capacity: OverviewResources;
+  readonly Reserved: OverviewResources;
+  readonly TaskCount: number;
+  /** The node's tasks by service. Large clusters list only the largest groups of each node. */
+  readonly Tasks: readonly OverviewTaskGroup[];
+}
+
+export interface OverviewResources {
+  readonly NanoCPUs: number;
+  readonly MemoryBytes: number;
+}
+
+/** The tasks of one service on one node, with the sum of their reservations. */
+export interface OverviewTaskGroup extends OverviewResources {
+  readonly Service: string;
+  readonly Count: number;
+  readonly Ready: number;
+}

@@ -1,10 +1,11 @@
 // Checks the effect of each update option on the service spec. The service does not need running
 // tasks for this.
 const box = "ContainerSpec";
-const up = (options, what = box) => [
+const up = (options, what = box, comparison = {}) => [
   `docker service update -d --no-resolve-image ${options} web`,
   {
     do: `docker service inspect web --format '{{json .Spec.${what.startsWith("/") ? what.slice(1) : `TaskTemplate.${what}`}}}'`,
+    ...comparison,
   },
 ];
 export default {
@@ -12,7 +13,8 @@ export default {
   steps: [
     "docker service create -d --no-resolve-image --name web --replicas 0 -e A=1 -e B=2 idle:1",
     "docker service update -d web",
-    up("--env-add C=3 --env-add A=9 --env-rm B"),
+    // The docker CLI merges the variables in a Go map, so it sends them in random order.
+    up("--env-add C=3 --env-add A=9 --env-rm B", box, { sort: "Env" }),
     up("--env-rm A --env-rm nosuch"),
     up("--args \"sh -c 'sleep 100'\""),
     up('--args ""'),

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { buildApiUrl } from "./router.ts";
+import { buildApiUrl, DATACENTER, knownDatacenters, parseRoute } from "./router.ts";
 import { t } from "./text.ts";
 
 const TOKEN = "token";
@@ -54,7 +54,7 @@ export async function sendRequest(
   { method = "GET", headers, ...options }: RequestOptions = {},
 ): Promise<Response> {
   const token = getToken();
-  const response = await fetch(buildApiUrl(path), {
+  const response = await fetch(buildApiUrl(addDatacenter(path)), {
     method,
     headers: { ...headers, ...(token === "" ? {} : { "X-Consul-Token": token }) },
     ...options,
@@ -63,6 +63,29 @@ export async function sendRequest(
   if (!response.ok && response.status !== 429)
     throw new ResponseError(response.status, await response.text());
   return response;
+}
+
+/** The endpoints that the agent forwards to the datacenter in their `dc` parameter. */
+const FORWARDED_PATHS =
+  /^v1\/(kv|session|catalog|health|status|acl|internal\/ui\/(node|list\/(services|nodes|keys)))\b/;
+
+/**
+ * Directs a request to the datacenter in the page's URL. Throws `ResponseError` if the endpoint
+ * would respond with the local datacenter's data instead.
+ */
+function addDatacenter(path: string): string {
+  const { datacenter: name } = parseRoute(location);
+  if (name === DATACENTER) return path;
+  if (!FORWARDED_PATHS.test(path))
+    throw new ResponseError(501, t("localDatacenterOnly", { local: DATACENTER, name }));
+  return `${path}${path.includes("?") ? "&" : "?"}dc=${encodeURIComponent(name)}`;
+}
+
+/** Loads the names of the other datacenters if the page's URL may refer to one. */
+export async function loadDatacenters(): Promise<void> {
+  if (parseRoute(location).unknownDatacenter === undefined) return;
+  const response = await fetchJson<string[]>("v1/catalog/datacenters").catch(() => undefined);
+  for (const name of response?.value ?? []) knownDatacenters.add(name);
 }
 
 /** Fetches JSON from an endpoint. */

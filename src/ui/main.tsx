@@ -1,15 +1,17 @@
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { getToken } from "./api.ts";
+import { getToken, loadDatacenters } from "./api.ts";
 import { getConnectionStatus } from "./live.ts";
 import { ACL_SECTIONS, AccessList } from "./pages/access.tsx";
 import { AccessItemPage } from "./pages/access-item.tsx";
 import { ClusterPage } from "./pages/cluster.tsx";
+import { ComposePage } from "./pages/compose.tsx";
 import { DeploymentPage } from "./pages/deployment.tsx";
 import { EventsPage } from "./pages/events.tsx";
 import { KeyPage } from "./pages/key.tsx";
 import { KeysPage } from "./pages/keys.tsx";
 import { NodePage, NodesPage } from "./pages/nodes.tsx";
+import { IntentionsPage, NotFoundPage } from "./pages/not-found.tsx";
 import { NetworksPage, SecretsOrConfigsPage, StacksPage } from "./pages/objects.tsx";
 import { InstancePage, ServicePage } from "./pages/service.tsx";
 import { ServicesPage } from "./pages/services.tsx";
@@ -28,7 +30,7 @@ const MENU: readonly (readonly [
   ["services", "services", "s", [""]],
   ["nodes", "nodes", "n"],
   ["kv", "keys", "k"],
-  ["tasks", "tasks", "t", ["all-tasks", "stacks", "networks", "secrets", "configs"]],
+  ["tasks", "tasks", "t", ["all-tasks", "stacks", "networks", "secrets", "configs", "compose"]],
   ["cluster", "cluster", "c"],
   ["events", "events", "e"],
   ["acls", "access", "a"],
@@ -77,8 +79,14 @@ function App() {
   );
 }
 
+/** The areas whose URLs can continue with the name of an object. */
+const AREAS_WITH_ITEMS = ["services", "nodes", "kv", "tasks", "acls"];
+
 function Page({ parts: segments }: { readonly parts: readonly string[] }) {
-  const [area = "", name = "", , node = "", id = ""] = segments;
+  const [area = "", name = "", tab = "", node = "", id = ""] = segments;
+  if (area === "intentions" || (area === "services" && tab === "intentions"))
+    return <IntentionsPage />;
+  if (name !== "" && !AREAS_WITH_ITEMS.includes(area)) return <NotFoundPage />;
   switch (area) {
     case "nodes":
       return name === "" ? <NodesPage /> : <NodePage name={name} />;
@@ -87,7 +95,7 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
       return key.endsWith("/edit") ? (
         <KeyPage name={key.slice(0, -"/edit".length)} />
       ) : (
-        <KeysPage folder={key} />
+        <KeysPage path={key} />
       );
     }
     case "tasks":
@@ -96,6 +104,8 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
       return <TasksPage />;
     case "stacks":
       return <StacksPage />;
+    case "compose":
+      return <ComposePage />;
     case "networks":
       return <NetworksPage />;
     case "secrets":
@@ -107,7 +117,8 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
       return <EventsPage />;
     case "acls": {
       const [, , item = ""] = segments;
-      const of = ACL_SECTIONS.find((each) => each === name) ?? "tokens";
+      const of = ACL_SECTIONS.find((each) => each === (name || "tokens"));
+      if (of === undefined) return <NotFoundPage />;
       return item === "" ? (
         <AccessList key={of} area={of} />
       ) : (
@@ -116,13 +127,16 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
     }
     case "setting":
       return <SettingsPage />;
-    default:
-      if (name === "" || area !== "services") return <ServicesPage />;
+    case "":
+    case "services":
+      if (name === "") return <ServicesPage />;
       return id === "" ? (
         <ServicePage name={name} />
       ) : (
         <InstancePage name={name} node={node} id={id} />
       );
+    default:
+      return <NotFoundPage />;
   }
 }
 
@@ -162,5 +176,6 @@ applyTheme();
 document.documentElement.lang = getLanguage();
 addEventListener("click", handleLinkClick);
 addEventListener("keydown", onKey);
+await loadDatacenters();
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);

@@ -20,21 +20,34 @@ export interface Route {
   readonly datacenter: string;
   readonly segments: readonly string[];
   readonly query: URLSearchParams;
+  /** The datacenter in the URL, if it does not exist. `datacenter` is then the local one. */
+  readonly unknownDatacenter?: string;
+}
+
+/** The datacenters that a URL can name. */
+export const knownDatacenters = new Set([DATACENTER]);
+/** The settings belong to the browser, so their URL needs no datacenter. */
+const SETTINGS_PATH = /^(?:[^/]+\/)?settings?\/?$/;
+
+function decodeSegment(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
 }
 
 export function parseRoute(
   url: { readonly pathname: string; readonly search: string },
   ui = UI,
 ): Route {
-  const [datacenter = "", ...segments] = url.pathname
-    .slice(ui.length)
-    .split("/")
-    .map(decodeURIComponent);
-  return {
-    datacenter: datacenter || DATACENTER,
-    segments,
-    query: new URLSearchParams(url.search),
-  };
+  const path = url.pathname.slice(ui.length);
+  const [first = "", ...rest] = path.split("/").map(decodeSegment);
+  const named = [...knownDatacenters].find((name) => name.toLowerCase() === first.toLowerCase());
+  const route = { datacenter: named ?? DATACENTER, query: new URLSearchParams(url.search) };
+  if (SETTINGS_PATH.test(path)) return { ...route, segments: ["setting"] };
+  if (named !== undefined || path === "") return { ...route, segments: rest };
+  return { ...route, segments: ["not-found"], unknownDatacenter: first };
 }
 
 /** Builds the URL of a UI page. */

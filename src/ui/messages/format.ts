@@ -1,13 +1,17 @@
 import { ACCESS_MESSAGES } from "./access.ts";
 import { CLUSTER_MESSAGES } from "./cluster.ts";
 import { COMMON_MESSAGES } from "./common.ts";
+import { COMPOSE_MESSAGES } from "./compose.ts";
 import { KV_MESSAGES } from "./keys.ts";
+import { NAVIGATION_MESSAGES } from "./navigation.ts";
 import { ORCHESTRATOR_MESSAGES } from "./orchestrator.ts";
 import type { Language, PluralForms } from "./text.ts";
 
 /** All UI messages in every language. */
 export const UI_MESSAGES = {
   ...COMMON_MESSAGES,
+  ...NAVIGATION_MESSAGES,
+  ...COMPOSE_MESSAGES,
   ...KV_MESSAGES,
   ...CLUSTER_MESSAGES,
   ...ORCHESTRATOR_MESSAGES,

@@ -64,6 +64,23 @@ export function EventHistory({ kind, isWanted, version }: HistoryProps) {
   );
 }
 
+/** The recent events of one service. They are refetched when `version` changes. */
+export function ServiceEvents({
+  name,
+  version,
+}: {
+  readonly name: string;
+  readonly version: string;
+}) {
+  const events = useJournalHistory(`service=${encodeURIComponent(name)}&limit=20`, version);
+  return (
+    <section>
+      <h2>{t("events")}</h2>
+      <TimeLine journal={{ state: "live", events }} />
+    </section>
+  );
+}
+
 function TimeLine({ journal: { events, state } }: { readonly journal: Journal }) {
   if (state === "refused") return <p class="notice">{t("mayNotSee")}</p>;
   return (

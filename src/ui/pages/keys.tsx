@@ -20,7 +20,9 @@ interface KeyRow {
  * Browses keys one folder at a time. A search covers all subfolders. A folder exists implicitly as
  * long as it contains keys.
  */
-export function KeysPage({ folder }: { readonly folder: string }) {
+export function KeysPage({ path }: { readonly path: string }) {
+  // Consul's UI has its form for a new key at `FOLDER/create`, and accepts a folder without a slash.
+  const folder = path.replace(/(^|\/)create$/, "$1").replace(/[^/]$/, "$&/");
   const [filter] = useQueryParam("filter");
   return (
     <>

@@ -59,6 +59,7 @@ export {
 } from "./service-rules.ts";
 export type * from "./session.ts";
 export type * from "./txn.ts";
+export * from "./usage/types.ts";
 export { consulVersion, version } from "./version.ts";
 export * from "./workload/apply.ts";
 export {

@@ -69,6 +69,7 @@ export {
   getHeldDependencyIds,
   getTaskDependencyIds,
 } from "./workload/assignment-changes.ts";
+export * from "./workload/autoscaling.ts";
 export * from "./workload/calls.ts";
 export * from "./workload/capabilities.ts";
 export type * from "./workload/container.ts";

@@ -2,7 +2,7 @@ import { goQuote } from "../../lib/util/go-quote.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
 import { EngineResponseError } from "./engine-api.ts";
-import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { setAtPath } from "./spec/edit.ts";
 
@@ -67,10 +67,11 @@ async function scale(
     if (path === undefined)
       return { failure: "scale can only be used with replicated or replicated-job mode" };
     const id = getStringAt(service, "ID");
-    await call.api.request("POST", `/services/${id}/update`, {
+    const updated = await call.api.request("POST", `/services/${id}/update`, {
       query: { version: getNumberAt(service, "Version.Index") },
       body: setAtPath(spec, path, Number(replicas)),
     });
+    for (const warning of getArrayAt(updated, "Warnings")) call.terminal.error(String(warning));
     return { id };
   } catch (error) {
     if (error instanceof EngineResponseError) return { failure: error.displayMessage };

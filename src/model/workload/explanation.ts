@@ -1,3 +1,4 @@
+import type { AutoscalingExplanation } from "./autoscaling.ts";
 import type { TaskReasonBy, TaskState } from "./rows.ts";
 
 /**
@@ -16,6 +17,8 @@ export interface SwarmExplanation {
   readonly omitted: number;
   /** For a service, true while its update is paused until the canary tasks are promoted. */
   readonly awaitsPromotion?: boolean;
+  /** Set for a service that autoscales. */
+  readonly autoscaling?: AutoscalingExplanation;
 }
 
 export interface ExplainedTask {

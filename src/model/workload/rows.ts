@@ -1,5 +1,6 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
+import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { ContainerStatus } from "./container.ts";
 import type { Ownership } from "./ownership.ts";
 import type { EndpointRow, RouteRow } from "./routing.ts";
@@ -216,6 +217,8 @@ export interface ServiceRow extends Row {
    * on the node that has its data.
    */
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
+  /** The autoscaler's latest change, written together with the new replica count. */
+  readonly lastAutoscale?: AutoscaleRecord;
 }
 
 export interface ServiceVersion {

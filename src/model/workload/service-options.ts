@@ -1,4 +1,5 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { parseCpuTarget, parseMemoryTarget, type UsageTarget } from "./autoscaling.ts";
 import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
 import type { Labels } from "./spec.ts";
 
@@ -20,6 +21,11 @@ export const SERVICE_OPTION_LABELS = {
   publishLocally: "kvorum.publish.local",
   routes: ROUTE_LABEL,
   routeSecret: ROUTE_TLS_LABEL,
+  autoscaleMin: "kvorum.autoscale.min",
+  autoscaleMax: "kvorum.autoscale.max",
+  autoscaleCpu: "kvorum.autoscale.cpu",
+  autoscaleMemory: "kvorum.autoscale.memory",
+  autoscaleWindowMs: "kvorum.autoscale.window",
 } as const satisfies Record<keyof ServiceOptions, string>;
 
 /** The options of a service. An option is absent if its label is absent or invalid. */
@@ -52,10 +58,20 @@ export interface ServiceOptions {
   readonly routes?: string;
   /** The name of the secret with the certificate and key for those routes. */
   readonly routeSecret?: string;
+  readonly autoscaleMin?: number;
+  /** The maximum number of replicas. A service autoscales if this option is set. */
+  readonly autoscaleMax?: number;
+  readonly autoscaleCpu?: UsageTarget;
+  readonly autoscaleMemory?: UsageTarget;
+  /** How long usage must stay low before the autoscaler removes replicas. */
+  readonly autoscaleWindowMs?: number;
 }
 
 /** A label's value, or the reason why it is invalid. */
 export type ParsedLabel<T> = { readonly value: T } | { readonly error: string };
+
+/** Bounds the history that the leader holds in memory for each autoscaled service. */
+const MAX_AUTOSCALE_WINDOW_MS = 86_400_000;
 
 type Option = keyof ServiceOptions;
 
@@ -81,6 +97,15 @@ const PARSERS: {
   publishLocally: (text) => {
     const word = parseWord(text, "true", "false");
     return "error" in word ? word : { value: word.value === "true" };
+  },
+  autoscaleMin: parseReplicaBound,
+  autoscaleMax: parseReplicaBound,
+  autoscaleCpu: parseCpuTarget,
+  autoscaleMemory: parseMemoryTarget,
+  autoscaleWindowMs: (text) => {
+    const window = parseDurationLabel(text);
+    const isTooLong = "value" in window && window.value > MAX_AUTOSCALE_WINDOW_MS;
+    return isTooLong ? { error: "it must not be longer than 24h" } : window;
   },
 };
 
@@ -120,6 +145,11 @@ export function parseDurationLabel(text: string): ParsedLabel<number> {
     if (error instanceof DurationError) return { error: "expected a duration, such as 30s or 5m" };
     throw error;
   }
+}
+
+function parseReplicaBound(text: string): ParsedLabel<number> {
+  const value = /^\s*\d{1,9}\s*$/.test(text) ? Number(text) : 0;
+  return value > 0 ? { value } : { error: "expected a number of replicas, at least 1" };
 }
 
 function parseWord<W extends string>(text: string, ...words: readonly W[]): ParsedLabel<W> {

@@ -100,6 +100,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ]),
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
   "services/job.failedAt": [3, "keep"],
+  "services/lastAutoscale": [3, "keep"],
   ...declareRequired(3, PORT_CONFIGS, ["HostIp"]),
 
   // Tasks

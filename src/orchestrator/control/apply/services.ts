@@ -7,6 +7,7 @@ import {
 } from "../../../model/index.ts";
 import { applyServiceSpecUpdate } from "../../plan/index.ts";
 import { attributeErrors } from "../errors.ts";
+import { retainAutoscaledReplicas } from "../services/autoscaling.ts";
 import { resolveFiles, resolveNetworks } from "../services/dependencies.ts";
 import {
   checkServiceReferences,
@@ -22,8 +23,9 @@ import type { Outcome } from "./objects.ts";
 
 export function applyService(tx: Transaction, input: ServiceSpec, stored?: ServiceRow): Outcome {
   const resolved = resolveFiles(tx.view, resolveNetworks(tx.view, input));
-  const spec = stored === undefined ? resolved : inheritState(resolved, stored.spec);
-  const warnings = validateService(tx, spec, stored);
+  const scaled = retainAutoscaledReplicas(resolved, stored?.spec);
+  const spec = stored === undefined ? scaled.spec : inheritState(scaled.spec, stored.spec);
+  const warnings = [...validateService(tx, spec, stored), ...scaled.warnings];
   if (stored !== undefined && hasSameMode(stored.spec, spec)) {
     // Decode the stored spec before comparing, so that both specs have the same defaults.
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);

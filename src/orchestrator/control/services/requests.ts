@@ -18,6 +18,7 @@ import { generateServiceName } from "../names.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";
 import { findService, isCurrentVersion } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
+import { retainAutoscaledReplicas } from "./autoscaling.ts";
 import { checkIngress } from "./cluster-checks.ts";
 import { resolveNetworks } from "./dependencies.ts";
 import {
@@ -41,11 +42,12 @@ export function createService(
   tx: Transaction,
   request: ControlRequest<"Service.Create">,
 ): CreatedObject {
-  const spec = withOwnership(resolveSpec(tx, request.spec));
+  const scaled = retainAutoscaledReplicas(resolveSpec(tx, request.spec));
+  const spec = withOwnership(scaled.spec);
   const ignored = validateService(tx, spec);
   checkServiceReferences(tx.view, spec, { id: "" });
   const { id, warnings } = insertService(tx, spec);
-  return { id, warnings: [...ignored, ...warnings] };
+  return { id, warnings: [...ignored, ...scaled.warnings, ...warnings] };
 }
 
 export function updateService(
@@ -59,8 +61,9 @@ export function updateService(
   const source = credentialsFrom === "spec" ? row.spec : row.previousSpec;
   if (source === undefined)
     throw new ControlError("unresolved", "service does not have a previous spec");
-  const spec = withOwnership(inheritCredentials(resolved, source), row.spec);
-  const warnings = validateService(tx, spec, row);
+  const scaled = retainAutoscaledReplicas(resolved, row.spec);
+  const spec = withOwnership(inheritCredentials(scaled.spec, source), row.spec);
+  const warnings = [...validateService(tx, spec, row), ...scaled.warnings];
   checkServiceReferences(view, spec, { id: row.id, previous: row.spec });
   checkImmutableFields(row, spec);
   if (!isCurrentVersion(row, version)) throw outOfSequenceError();
@@ -72,7 +75,7 @@ export function updateService(
     if (restored === undefined)
       throw preconditionError(`service ${row.id} does not have a ${wanted}`);
     checkIngress(view, restored.spec);
-    return restored;
+    return { ...restored, spec: retainAutoscaledReplicas(restored.spec, row.spec).spec };
   });
   return { warnings };
 }

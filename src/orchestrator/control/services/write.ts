@@ -10,6 +10,7 @@ import type { SwarmView } from "../../../server/state/index.ts";
 import { omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
+import { checkAutoscaling } from "./autoscaling.ts";
 import { checkServiceSpec, isJob } from "./checks.ts";
 import { checkIngress, checkNetworks, checkServiceSizeLimits } from "./cluster-checks.ts";
 import { checkDataReferences, checkDependencyCycle, mapContainers } from "./dependencies.ts";
@@ -31,6 +32,7 @@ export function validateService(
   checkServiceSpec(spec);
   const warnings = [
     ...checkLabels(spec, tx.now, stored?.spec.Labels),
+    ...checkAutoscaling(view, spec),
     ...checkProcessOptions(view, spec, stored?.spec),
   ];
   checkServiceSizeLimits(view, spec);

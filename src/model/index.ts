@@ -59,6 +59,10 @@ export {
 } from "./service-rules.ts";
 export type * from "./session.ts";
 export type * from "./txn.ts";
+export * from "./usage/limits.ts";
+export * from "./usage/log.ts";
+export * from "./usage/methods.ts";
+export * from "./usage/series.ts";
 export * from "./usage/types.ts";
 export { consulVersion, version } from "./version.ts";
 export * from "./workload/apply.ts";

@@ -119,6 +119,14 @@ export function defineLeaderReadMethod<R>(
   };
 }
 
+/** Defines a read of the leader's memory, which no follower can handle. */
+export function defineLeaderQueryMethod<M extends SchemaMap, R>(
+  members: M,
+  response: ResponseMarker<R>,
+): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
+  return { ...defineWriteMethod(members, response), looks: true };
+}
+
 /** Defines a method that is handled by the server that receives it. */
 export function defineLocalMethod<M extends SchemaMap, R>(
   members: M,

@@ -74,6 +74,7 @@ import {
 } from "./schemas.ts";
 import type { Session } from "./session.ts";
 import type { TxnResponse } from "./txn.ts";
+import { USAGE_METHODS } from "./usage/methods.ts";
 import type { NamespaceContents } from "./workload/apply.ts";
 import type {
   Assignments,
@@ -152,6 +153,7 @@ const logChunk = record<TaskLogChunk>({
 export const RPC_METHODS = {
   ...RESOURCE_METHODS,
   ...STREAM_METHODS,
+  ...USAGE_METHODS,
   "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, returns<boolean>()),
   "KV.Get": defineReadMethod({ key: byteString }, returns<KvEntry | undefined>()),
   "KV.List": defineReadMethod(

@@ -22,6 +22,7 @@ import {
   encodeCommand,
   type StateStore,
 } from "./state/index.ts";
+import type { UsageStore } from "./usage/store.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {
@@ -43,6 +44,8 @@ export interface ServerContext {
   readonly logins: AuthMethodService;
   readonly journal: Journal;
   readonly logVersions: LogVersionTracker;
+  /** Empty unless this server is the leader. */
+  readonly usage: UsageStore;
 }
 
 /**

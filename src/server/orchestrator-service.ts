@@ -20,6 +20,7 @@ import type {
   SwarmWriteResult,
   TaskLogChunk,
   TaskReport,
+  TaskUsageSource,
   TrafficChanges,
   TrafficRequest,
 } from "../model/index.ts";
@@ -115,6 +116,7 @@ export interface OrchestratorContext {
   readonly datacenter: string;
   /** This server's agent ID. */
   readonly agentId: string;
+  readonly usage: TaskUsageSource;
   /** Returns the current state of all swarm objects. */
   view(): SwarmView;
   /**

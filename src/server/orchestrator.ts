@@ -20,6 +20,7 @@ export function createOrchestratorContext(
     logger: context.logger.named("orchestrator"),
     datacenter: settings.datacenter,
     agentId: settings.id,
+    usage: context.usage,
     view: () => state.swarm.view(),
     onceChanged: (changed, tables = WORKLOAD_TABLES) => {
       const watch = new WatchSet();

@@ -47,6 +47,7 @@ import { PeerDialer } from "./peer-dialer.ts";
 import { RaftMembers } from "./raft-members.ts";
 import { ReadRouter } from "./reads.ts";
 import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
+import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
@@ -155,6 +156,7 @@ function createContext({
     clock,
     failedAfterMs: settings.failedAfterMs,
   });
+  const memberList = new ClusterMemberList({ raft, inRaft, pool: members });
   return {
     settings,
     platform,
@@ -167,7 +169,7 @@ function createContext({
     lockAttempts: new LockAttemptCoalescer(),
     lockHandover: new LockHandover({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,
-    members: new ClusterMemberList({ raft, inRaft, pool: members }),
+    members: memberList,
     promises: new BootstrapPromises(raft, clock),
     pools: pools ?? createNoopPools(settings.datacenter),
     access: new AclEnforcer({
@@ -178,6 +180,11 @@ function createContext({
     logins: logins ?? NO_AUTH_METHODS,
     journal: createServerJournal({ settings, platform }),
     logVersions: new LogVersionTracker(raft, hub.state),
+    usage: new UsageStore({
+      clock,
+      view: () => hub.state.swarm.view(),
+      members: () => memberList.members(),
+    }),
   };
 }
 

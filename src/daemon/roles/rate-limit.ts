@@ -10,6 +10,9 @@ import type {
   Streams,
 } from "../../model/index.ts";
 
+/** Periodic reports that must not use up the budget of the agent's clients. */
+const EXEMPT_METHODS: ReadonlySet<MethodName> = new Set(["Usage.Report", "Usage.Backfill"]);
+
 interface ApiCallMetrics {
   readonly calls: Counter;
   readonly exceeded: Counter;
@@ -42,7 +45,9 @@ export class RateLimitedBackend implements Backend {
     request: MethodRequest<M>,
     onCancel?: (cancel: () => void) => void,
   ): MaybeAsync<MethodResponse<M>> {
-    return this.#tryAcquire() ? this.#backend.call(method, request, onCancel) : rejectRateLimited();
+    return EXEMPT_METHODS.has(method) || this.#tryAcquire()
+      ? this.#backend.call(method, request, onCancel)
+      : rejectRateLimited();
   }
 
   saveSnapshot(

@@ -19,6 +19,7 @@ import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
+import { USAGE_ACL_CHECKS } from "./usage.ts";
 import {
   canReadNode,
   canReadService,
@@ -64,6 +65,7 @@ const listsKeys = {
  */
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   ...RESOURCE_ACL_CHECKS,
+  ...USAGE_ACL_CHECKS,
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
   "KV.Get": {
     enter: ({ authorizer }, { key }) => requirePermission(authorizer.allows("key", key, "read")),

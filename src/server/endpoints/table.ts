@@ -17,6 +17,8 @@ import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { upgradeRequiredError } from "../state/index.ts";
+import { readNodeHistory, readServiceHistory } from "../usage/history.ts";
+import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { login, logout } from "./acl/login.ts";
@@ -163,6 +165,13 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Stream.Receive": (deps, { key }) => requireOrchestrator(deps).streams.receive(key),
   "Stream.KeepAlive": (deps, { key }) => requireOrchestrator(deps).streams.keepAlive(key),
   "Stream.Close": (deps, { key }) => requireOrchestrator(deps).streams.close(key),
+  "Usage.Report": ({ context }, request) => context.usage.record(request),
+  "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
+  "Usage.Nodes": ({ context }) => listNodeUsage(context.usage),
+  "Usage.Services": ({ context }, { namespace }) => listServiceUsage(context.usage, namespace),
+  "Usage.Tasks": ({ context }, request) => listTaskUsage(context.usage, request),
+  "Usage.NodeHistory": ({ context }, request) => readNodeHistory(context.usage, request),
+  "Usage.ServiceHistory": ({ context }, request) => readServiceHistory(context.usage, request),
   "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
   "Kubernetes.Write": ({ context }, request) => writeResource(context, request),
   "Kubernetes.Delete": ({ context }, request) => removeResource(context, request),

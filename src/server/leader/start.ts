@@ -64,6 +64,7 @@ export function startLeaderTasks(
       { name: "removals", start: (term) => startRemovalTombstoneGc(context, term) },
       { name: "addresses", start: (term) => addresses.start(term) },
       { name: "coordinates", start: (term) => coordinates.start(term) },
+      { name: "usage", start: (term) => term.defer(() => context.usage.clear()) },
       { name: "members", start: (term) => members.start(term) },
       { name: "autopilot", start: (term) => autopilot.start(term) },
       requireVersion(context, 1, {

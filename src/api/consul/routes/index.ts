@@ -29,6 +29,7 @@ import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { streamRoutes } from "./streams.ts";
 import { txnRoutes } from "./txn.ts";
+import { usageRoutes } from "./usage.ts";
 import { watchRoutes } from "./watch.ts";
 import { workloadRoutes } from "./workload.ts";
 
@@ -64,6 +65,7 @@ export const ROUTES: readonly Route[] = [
   ...kubernetesRoutes,
   ...workloadRoutes,
   ...streamRoutes,
+  ...usageRoutes,
   ...aclRoutes,
   ...configEntryRoutes,
   ...meshRoutes,

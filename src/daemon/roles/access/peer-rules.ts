@@ -144,6 +144,14 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Stream.KeepAlive": open,
   "Stream.Close": open,
 
+  "Usage.Report": ({ agentId }) => ({ kind: "agent", agentId }),
+  "Usage.Backfill": ({ agentId }) => ({ kind: "agent", agentId }),
+  "Usage.Nodes": open,
+  "Usage.NodeHistory": open,
+  "Usage.Services": adminPeerRule,
+  "Usage.Tasks": adminPeerRule,
+  "Usage.ServiceHistory": adminPeerRule,
+
   "Kubernetes.Enable": adminPeerRule,
   "Kubernetes.Allowed": adminPeerRule,
   "Kubernetes.List": adminPeerRule,

@@ -42,6 +42,7 @@ const ROUTES = {
     GET /v1/internal/federation-state/*name; PUT /v1/config; GET,DELETE /v1/config/*name;
     GET,POST /v1/connect/intentions; GET /v1/connect/intentions/match;
     GET /v1/connect/intentions/check; GET,PUT,DELETE /v1/connect/intentions/*id;
+    GET /v1/usage/nodes; GET /v1/usage/node/*node;
     GET /v1/openapi.json;
   `,
   registration: `
@@ -49,6 +50,7 @@ const ROUTES = {
   `,
   admin: `
     POST /v1/workload/apply; GET /v1/workload/namespace/*name;
+    GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;

@@ -55,6 +55,18 @@ export function buildRpcSample(
       entry: { kind: "service-defaults", name: "web", fields: "{}" },
     }),
     ...(method === "Workload.List" && { namespace: "web" }),
+    ...(method.startsWith("Usage") && {
+      agentId: "other",
+      namespace: "",
+      windowMs: 60_000,
+      sample: {
+        ...fillFields(0, "windowMs intervalMs"),
+        capacity: fillFields(1, "cpuCores memoryBytes"),
+        metrics: {},
+        tasks: [],
+      },
+      backfill: { series: Buffer.alloc(0), tasks: [] },
+    }),
     state: "any",
     order: "service",
     table: "aclTokens",

@@ -8,6 +8,7 @@ import type {
   SwarmChange,
   SwarmWriteResult,
   TaskRow,
+  TaskUsageSample,
 } from "../../../../src/model/index.ts";
 import { SWARM_TABLES } from "../../../../src/model/index.ts";
 import { Controllers } from "../../../../src/orchestrator/controllers.ts";
@@ -53,6 +54,8 @@ export class FakeSwarm implements AsyncDisposable {
   readonly nodes = new Map<string, FakeNode>();
   /** Agents that have stopped responding to the leader but that gossip still considers alive. */
   readonly silent = new Set<string>();
+  /** The latest usage sample of each task. */
+  readonly usage = new Map<string, TaskUsageSample>();
   readonly #members = new Map<string, Member>();
   readonly #listeners = new Set<() => void>();
   readonly #random: { int(below: number): number };
@@ -328,6 +331,7 @@ export class FakeSwarm implements AsyncDisposable {
       logger,
       datacenter: "dc1",
       agentId: "leader",
+      usage: { getTaskUsage: (taskId) => this.usage.get(taskId) },
       view: () => this.view,
       onceChanged: (changed, tables = SWARM_TABLES) => {
         const watch = new WatchSet();

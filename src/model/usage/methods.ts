@@ -1,0 +1,125 @@
+import {
+  bytes,
+  dictionary,
+  finite,
+  list,
+  optional,
+  record,
+  type Schema,
+  text,
+  throwSchemaError,
+} from "../../lib/util/schema.ts";
+import { defineLeaderQueryMethod, defineWriteMethod, returns } from "../method.ts";
+import { getInstanceName } from "../workload/instances.ts";
+import type { TaskRow } from "../workload/rows.ts";
+import type {
+  ContainerUsage,
+  NodeUsage,
+  NodeUsageHistory,
+  ResourceUsage,
+  ServiceUsage,
+  ServiceUsageHistory,
+  TaskUsage,
+} from "./types.ts";
+
+/** Identifies a task in a history, which outlives the task's row. */
+export interface TaskIdentity {
+  readonly id: string;
+  readonly serviceId: string;
+  readonly name: string;
+}
+
+/** Returns the name of a pod, or the name that `service ps` shows. */
+export function getTaskDisplayName(task: TaskRow): string {
+  return getInstanceName(task) ?? `${task.serviceName}.${task.slot || task.nodeId}`;
+}
+
+export interface TaskSample extends TaskIdentity {
+  readonly windowMs: number;
+  readonly containers: readonly ContainerUsage[];
+}
+
+/** One measurement of a node and its tasks. It has no timestamp, because clocks can differ. */
+export interface NodeSample {
+  readonly windowMs: number;
+  /** The time until the agent's next sample. */
+  readonly intervalMs: number;
+  readonly capacity: ResourceUsage & { readonly diskBytes?: number | undefined };
+  /** Keyed by `NodeMetric`. A metric that the node cannot measure is absent. */
+  readonly metrics: Readonly<Record<string, number>>;
+  readonly tasks: readonly TaskSample[];
+}
+
+/** Histories in the encoding of `UsageSeries`. */
+export interface UsageBackfill {
+  readonly series: Uint8Array;
+  readonly tasks: readonly TaskBackfill[];
+}
+
+interface TaskBackfill extends TaskIdentity {
+  /** Time since the task was last sampled. */
+  readonly ageMs: number;
+  readonly series: Uint8Array;
+}
+
+const amount: Schema<number> = (value, path) => {
+  const number = finite(value, path);
+  return number >= 0 ? number : throwSchemaError("a number that is not negative", path);
+};
+const resources = { cpuCores: amount, memoryBytes: amount };
+const identity = { id: text, serviceId: text, name: text };
+const reporter = { agentId: text, node: text };
+
+const sample = record<NodeSample>({
+  windowMs: amount,
+  intervalMs: amount,
+  capacity: record<NodeSample["capacity"]>({ ...resources, diskBytes: optional(amount) }),
+  metrics: dictionary(amount),
+  tasks: list(
+    record<TaskSample>({
+      ...identity,
+      windowMs: amount,
+      containers: list(record<ContainerUsage>({ ...resources, name: text })),
+    }),
+  ),
+});
+
+const backfill = record<UsageBackfill>({
+  series: bytes,
+  tasks: list(record<TaskBackfill>({ ...identity, ageMs: amount, series: bytes })),
+});
+
+/**
+ * The RPC methods for resource usage. They use only the leader's memory and never write to the log.
+ * Older servers reject them with `not-found`.
+ */
+export const USAGE_METHODS = {
+  /** Records a sample. `needsHistory` is true if it is the leader's first from this agent. */
+  "Usage.Report": defineWriteMethod(
+    { ...reporter, sample },
+    returns<{ readonly needsHistory: boolean }>(),
+  ),
+  /** Fills the gaps in the leader's copy of an agent's history. */
+  "Usage.Backfill": defineWriteMethod({ ...reporter, backfill }, returns<void>()),
+  "Usage.Nodes": defineLeaderQueryMethod({}, returns<readonly NodeUsage[]>()),
+  /** An empty namespace selects all services. */
+  "Usage.Services": defineLeaderQueryMethod(
+    { namespace: text },
+    returns<readonly ServiceUsage[]>(),
+  ),
+  /** Selects running tasks. `service` and `node` are names or IDs. Empty values select all. */
+  "Usage.Tasks": defineLeaderQueryMethod(
+    { namespace: text, service: text, node: text },
+    returns<readonly TaskUsage[]>(),
+  ),
+  /** Returns `undefined` if the node does not exist. */
+  "Usage.NodeHistory": defineLeaderQueryMethod(
+    { node: text, windowMs: amount },
+    returns<NodeUsageHistory | undefined>(),
+  ),
+  /** Returns `undefined` if the service does not exist. */
+  "Usage.ServiceHistory": defineLeaderQueryMethod(
+    { service: text, windowMs: amount },
+    returns<ServiceUsageHistory | undefined>(),
+  ),
+} as const;

@@ -1,0 +1,85 @@
+import type { USAGE_METHODS } from "../../model/index.ts";
+import { findService } from "../usage/latest.ts";
+import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
+import { canReadNode, filterVisible } from "./visible.ts";
+
+function canReadNodeUsage(requester: AuthorizationContext, node: string): boolean {
+  return requester.authorizer.allowsGlobal("operator", "read") || canReadNode(requester, node);
+}
+
+/** Reports whether the token may read all workloads, or the Kubernetes namespace of this one. */
+function canReadWorkload({ authorizer, state }: AuthorizationContext, serviceId: string): boolean {
+  if (authorizer.allowsGlobal("operator", "read")) return true;
+  const { Owner, Namespace = "" } = state.swarm.view().services.get(serviceId)?.spec ?? {};
+  // A Compose project can have the same name as a Kubernetes namespace.
+  const isPod = Owner?.FrontEnd === "kubernetes" && Namespace !== "";
+  return isPod && authorizer.allows("kubernetes_namespace", Namespace, "read");
+}
+
+function canReadServiceUsage(
+  requester: AuthorizationContext,
+  { id, name }: { readonly id: string; readonly name: string },
+): boolean {
+  return canReadWorkload(requester, id) || requester.authorizer.allows("service", name, "read");
+}
+
+/** Hides the node of a task from a token that may read neither the node nor the task itself. */
+function redactNode<T extends { readonly node: string }>(
+  requester: AuthorizationContext,
+  serviceId: string,
+  task: T,
+): T {
+  const isVisible = canReadWorkload(requester, serviceId) || canReadNode(requester, task.node);
+  return isVisible ? task : { ...task, node: "" };
+}
+
+function checkServiceRead(requester: AuthorizationContext, idOrName: string): void {
+  const row = findService(requester.state.swarm.view(), idOrName);
+  const service = { id: row?.id ?? "", name: row?.spec.Name ?? idOrName };
+  requirePermission(canReadServiceUsage(requester, service));
+}
+
+function checkNodeRead(requester: AuthorizationContext, idOrName: string): void {
+  const name = requester.state.swarm.view().nodes.get(idOrName)?.agentName ?? idOrName;
+  requirePermission(canReadNodeUsage(requester, name));
+}
+
+const nodeWrite = {
+  enter: ({ authorizer }: AuthorizationContext, { node }: { readonly node: string }): void =>
+    requirePermission(authorizer.allows("node", node, "write")),
+};
+
+export const USAGE_ACL_CHECKS: { readonly [M in keyof typeof USAGE_METHODS]: MethodAclChecks<M> } =
+  {
+    "Usage.Report": nodeWrite,
+    "Usage.Backfill": nodeWrite,
+    "Usage.Nodes": {
+      show: (requester, nodes) =>
+        filterVisible(nodes, ({ name }) => canReadNodeUsage(requester, name)),
+    },
+    "Usage.Services": {
+      show: (requester, services) =>
+        filterVisible(services, (service) => canReadServiceUsage(requester, service)),
+    },
+    "Usage.Tasks": {
+      enter: (requester, { service, node }) => {
+        if (service !== "") checkServiceRead(requester, service);
+        if (node !== "") checkNodeRead(requester, node);
+      },
+      show: (requester, tasks) =>
+        tasks
+          .filter((task) =>
+            canReadServiceUsage(requester, { id: task.serviceId, name: task.service }),
+          )
+          .map((task) => redactNode(requester, task.serviceId, task)),
+    },
+    "Usage.NodeHistory": { enter: (requester, { node }) => checkNodeRead(requester, node) },
+    "Usage.ServiceHistory": {
+      enter: (requester, { service }) => checkServiceRead(requester, service),
+      show: (requester, history) =>
+        history && {
+          ...history,
+          tasks: history.tasks.map((task) => redactNode(requester, history.id, task)),
+        },
+    },
+  };

@@ -1,0 +1,137 @@
+import {
+  createTimeGrid,
+  type NodeUsageHistory,
+  type ServiceUsageHistory,
+  TASK_METRICS,
+  type TaskMetric,
+  type TaskUsageColumns,
+  type TaskUsageLog,
+  type TimeGrid,
+  type UsageColumn,
+  type UsageTimeline,
+} from "../../model/index.ts";
+import { findService, getCapacity, isRunning, mapNodeMetrics } from "./latest.ts";
+import { MAX_CHARTED_TASKS } from "./limits.ts";
+import type { UsageStore } from "./store.ts";
+
+/** Values on a grid, with NaN for gaps. */
+type RawColumns = Readonly<Record<TaskMetric, number[]>>;
+
+interface ServiceTask {
+  readonly log: Readonly<TaskUsageLog>;
+  readonly node: string;
+  readonly isRunning: boolean;
+}
+
+/** Reads the history of the node with this agent name or node ID. */
+export function readNodeHistory(
+  store: UsageStore,
+  { node, windowMs }: { readonly node: string; readonly windowMs: number },
+): NodeUsageHistory | undefined {
+  const name = store.options.view().nodes.get(node)?.agentName ?? node;
+  if (store.findMember(name) === undefined) return undefined;
+  const now = store.options.clock.now();
+  const grid = createTimeGrid(now, windowMs);
+  const series = store.logs.get(name)?.series;
+  const latest = store.getNodeSample(name);
+  const columns = mapNodeMetrics((metric, column) => {
+    const values = series?.read(grid, column) ?? createGap(grid);
+    if (latest !== undefined)
+      holdLatest(values, grid, now - latest.ageMs, latest.sample.metrics[metric]);
+    return toColumn(values);
+  });
+  return { name, capacity: getCapacity(store, name), ...getTimeline(store, grid), ...columns };
+}
+
+/** Reads the history of the service with this name or ID, in total and by task. */
+export function readServiceHistory(
+  store: UsageStore,
+  request: { readonly service: string; readonly windowMs: number },
+): ServiceUsageHistory | undefined {
+  const service = findService(store.options.view(), request.service);
+  if (service === undefined) return undefined;
+  const grid = createTimeGrid(store.options.clock.now(), request.windowMs);
+  const total = { cpuCores: createGap(grid), memoryBytes: createGap(grid) };
+  const measuredTasks = createGap(grid);
+  const all = listServiceTasks(store, service.id, grid);
+  const tasks = all.flatMap((task, rank) => {
+    const columns = readTask(store, task, grid);
+    for (const metric of TASK_METRICS) addColumn(total[metric], columns[metric]);
+    addColumn(measuredTasks, columns.cpuCores, 1);
+    if (rank >= MAX_CHARTED_TASKS) return [];
+    const { log, node, isRunning } = task;
+    return { id: log.id, name: log.name, node, isRunning, ...toTaskColumns(columns) };
+  });
+  return {
+    id: service.id,
+    name: service.spec.Name,
+    ...getTimeline(store, grid),
+    ...toTaskColumns(total),
+    measuredTasks: toColumn(measuredTasks),
+    tasks,
+    omittedTasks: all.length - tasks.length,
+  };
+}
+
+/** Lists the tasks with samples in the window: running ones by slot, then the latest to end. */
+function listServiceTasks(store: UsageStore, serviceId: string, grid: TimeGrid): ServiceTask[] {
+  const rows = store.options.view().tasksOfService(serviceId).filter(isRunning);
+  const slots = new Map(rows.map(({ id, slot }) => [id, slot]));
+  const tasks: ServiceTask[] = [];
+  for (const [node, nodeLog] of store.logs)
+    for (const log of nodeLog.tasks.values())
+      if (log.serviceId === serviceId && log.updatedAt >= (grid.first - 1) * grid.stepMs)
+        tasks.push({ log, node, isRunning: slots.has(log.id) });
+  const getSlot = ({ log }: ServiceTask): number => slots.get(log.id) ?? Number.MAX_SAFE_INTEGER;
+  return tasks.sort(
+    (a, b) => getSlot(a) - getSlot(b) || (a.isRunning ? 0 : b.log.updatedAt - a.log.updatedAt),
+  );
+}
+
+function readTask(store: UsageStore, task: ServiceTask, grid: TimeGrid): RawColumns {
+  const { log, node } = task;
+  const latest = task.isRunning ? store.getTaskSample(node, log.id) : undefined;
+  const read = (metric: TaskMetric): number[] => {
+    const values = log.series.read(grid, TASK_METRICS.indexOf(metric));
+    holdLatest(values, grid, log.updatedAt, latest?.[metric]);
+    return values;
+  };
+  return { cpuCores: read("cpuCores"), memoryBytes: read("memoryBytes") };
+}
+
+/**
+ * Extends a recent sample to the end of the grid. Nodes report at different moments, so a sum would
+ * otherwise dip at its newest point.
+ */
+function holdLatest(values: number[], grid: TimeGrid, at: number, value: number | undefined): void {
+  const nextRow = Math.floor(at / grid.stepMs) + 1 - grid.first;
+  if (value !== undefined) values.fill(value, Math.max(0, nextRow));
+}
+
+/** Adds each value, or `weight` in its place, to `sums`. A sum stays a gap until it has a term. */
+function addColumn(sums: number[], values: readonly number[], weight?: number): void {
+  for (let row = 0; row < values.length; row++) {
+    const value = values[row] ?? Number.NaN;
+    if (!Number.isNaN(value)) sums[row] = (sums[row] || 0) + (weight ?? value);
+  }
+}
+
+function createGap({ count }: TimeGrid): number[] {
+  return new Array<number>(count).fill(Number.NaN);
+}
+
+function getTimeline({ options: { clock } }: UsageStore, grid: TimeGrid): UsageTimeline {
+  const stepSeconds = grid.stepMs / 1_000;
+  const start = Math.round((clock.wall() - clock.now()) / 1_000) + grid.first * stepSeconds;
+  const timestamps = Array.from({ length: grid.count }, (_, row) => start + row * stepSeconds);
+  return { timestamps, stepSeconds };
+}
+
+function toTaskColumns({ cpuCores, memoryBytes }: RawColumns): TaskUsageColumns {
+  return { cpuCores: toColumn(cpuCores), memoryBytes: toColumn(memoryBytes) };
+}
+
+/** Rounds to the precision of the stored 32-bit floats, which keeps the JSON short. */
+function toColumn(values: readonly number[]): UsageColumn {
+  return values.map((value) => (Number.isNaN(value) ? null : Number(value.toPrecision(6))));
+}

@@ -1,0 +1,130 @@
+import type { Clock } from "../../lib/platform/index.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
+import {
+  IDLE_USAGE_INTERVAL_MS,
+  MAX_ENDED_TASKS_PER_NODE,
+  MAX_USAGE_WINDOW_MS,
+  type MethodRequest,
+  type NodeSample,
+  NodeUsageLog,
+  STALE_AFTER_INTERVALS,
+  sumUsage,
+  type TaskRow,
+  type TaskUsageSample,
+  type TaskUsageSource,
+  USAGE_INTERVAL_MS,
+} from "../../model/index.ts";
+import type { Member } from "../member.ts";
+import type { SwarmView } from "../state/index.ts";
+import { MAX_ENDED_TASKS } from "./limits.ts";
+
+export interface UsageStoreOptions {
+  readonly clock: Pick<Clock, "now" | "wall">;
+  readonly view: () => SwarmView;
+  readonly members: () => readonly Pick<Member, "id" | "name" | "status">[];
+}
+
+type UsageMember = ReturnType<UsageStoreOptions["members"]>[number];
+
+const indexByName = memoizeByObject(
+  (members: readonly UsageMember[]) => new Map(members.map((member) => [member.name, member])),
+);
+
+/** The leader's in-memory copy of every agent's usage history. */
+export class UsageStore implements TaskUsageSource {
+  readonly options: UsageStoreOptions;
+  readonly #logs = new Map<string, NodeUsageLog>();
+
+  constructor(options: UsageStoreOptions) {
+    this.options = options;
+  }
+
+  /** Maps agent names to their histories. */
+  get logs(): ReadonlyMap<string, NodeUsageLog> {
+    return this.#logs;
+  }
+
+  findMember(name: string): UsageMember | undefined {
+    return indexByName(this.options.members()).get(name);
+  }
+
+  /** Records a sample. Ignores agents that are not members, and tasks of other nodes. */
+  record({ agentId, node, sample }: Omit<MethodRequest<"Usage.Report">, "options">): {
+    readonly needsHistory: boolean;
+  } {
+    if (this.findMember(node)?.id !== agentId) return { needsHistory: false };
+    const now = this.options.clock.now();
+    const known = this.#logs.get(node);
+    if (known === undefined) this.#dropExpiredNodes(now);
+    const log = known ?? new NodeUsageLog();
+    this.#logs.set(node, log);
+    const view = this.options.view();
+    const tasks = sample.tasks.filter(({ id, serviceId }) => {
+      const task = view.tasks.get(id);
+      return task?.serviceId === serviceId && getAgentName(view, task) === node;
+    });
+    log.record(now, { ...sample, tasks });
+    this.#prune(log, now);
+    return { needsHistory: known === undefined };
+  }
+
+  backfill({ agentId, node, backfill }: Omit<MethodRequest<"Usage.Backfill">, "options">): void {
+    const log = this.#logs.get(node);
+    if (log === undefined || this.findMember(node)?.id !== agentId) return;
+    const now = this.options.clock.now();
+    const view = this.options.view();
+    // The row of an ended task may have been deleted.
+    const tasks = backfill.tasks.filter(({ id }) => {
+      const task = view.tasks.get(id);
+      return task === undefined || getAgentName(view, task) === node;
+    });
+    log.merge(now, { ...backfill, tasks });
+    this.#prune(log, now);
+  }
+
+  clear(): void {
+    this.#logs.clear();
+  }
+
+  /** Returns a node's latest sample, or `undefined` if it is stale or the agent is not alive. */
+  getNodeSample(name: string): { readonly sample: NodeSample; readonly ageMs: number } | undefined {
+    const latest = this.#logs.get(name)?.latest;
+    if (latest === undefined || this.findMember(name)?.status !== "alive") return undefined;
+    const ageMs = Math.round(this.options.clock.now() - latest.at);
+    const intervalMs = Math.min(latest.sample.intervalMs, IDLE_USAGE_INTERVAL_MS);
+    const isStale = ageMs > STALE_AFTER_INTERVALS * intervalMs;
+    return isStale ? undefined : { sample: latest.sample, ageMs };
+  }
+
+  getTaskUsage(taskId: string): TaskUsageSample | undefined {
+    const view = this.options.view();
+    const task = view.tasks.get(taskId);
+    return task && this.getTaskSample(getAgentName(view, task), taskId);
+  }
+
+  /** Returns a task's sample if it is part of its node's latest report, and that is recent. */
+  getTaskSample(node: string, taskId: string): TaskUsageSample | undefined {
+    const log = this.#logs.get(node);
+    const task = log?.tasks.get(taskId);
+    if (task?.latest === undefined || task.updatedAt !== log?.latest?.at) return undefined;
+    const ageMs = Math.round(this.options.clock.now() - task.updatedAt);
+    if (ageMs > STALE_AFTER_INTERVALS * USAGE_INTERVAL_MS) return undefined;
+    const { containers, windowMs } = task.latest;
+    return { ...sumUsage(containers), ageMs, windowMs, containers };
+  }
+
+  #prune(log: NodeUsageLog, now: number): void {
+    const share = Math.ceil(MAX_ENDED_TASKS / this.#logs.size);
+    log.prune(now, Math.min(share, MAX_ENDED_TASKS_PER_NODE));
+  }
+
+  #dropExpiredNodes(now: number): void {
+    for (const [name, { latest }] of this.#logs)
+      if (latest === undefined || now - latest.at > MAX_USAGE_WINDOW_MS) this.#logs.delete(name);
+  }
+}
+
+/** Returns the agent name of a task's node, or an empty string if it has none. */
+export function getAgentName(view: SwarmView, task: TaskRow): string {
+  return view.nodes.get(task.nodeId)?.agentName ?? "";
+}

@@ -12,7 +12,8 @@
 // Sections (see docs/benchmarks.md): rates, costs, keys, waiting, locks, failover, start,
 // gossip, million, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
-// agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies.
+// agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
+// kubernetes.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -27,7 +28,9 @@ import { benchFailover } from "./bench/failover.ts";
 import { benchFlips } from "./bench/flips.ts";
 import { benchGossip } from "./bench/gossip.ts";
 import { GROWTH_SECTIONS } from "./bench/growth.ts";
+import { benchIngress } from "./bench/ingress.ts";
 import { benchKeys } from "./bench/keys.ts";
+import { benchKubernetes } from "./bench/kubernetes/index.ts";
 import { Loader } from "./bench/loader.ts";
 import { benchLocks } from "./bench/locks.ts";
 import { benchLostRequests } from "./bench/lost-requests.ts";
@@ -37,7 +40,7 @@ import { PAGE_SECTIONS, ResultsPage } from "./bench/page.ts";
 import { benchPlanning } from "./bench/planning.ts";
 import { benchPolicies } from "./bench/policies.ts";
 import { benchRates } from "./bench/rates.ts";
-import { BenchResults, printTable } from "./bench/results.ts";
+import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
 import { benchStart } from "./bench/start.ts";
 import { benchTraffic } from "./bench/traffic.ts";
@@ -65,6 +68,8 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   "lost-requests": benchLostRequests,
   encryption: benchEncryption,
   policies: benchPolicies,
+  ingress: benchIngress,
+  kubernetes: benchKubernetes,
 };
 
 const { values: options } = parseArgs({
@@ -101,7 +106,8 @@ if (page !== undefined) {
   // Also runs after a signal or an uncaught error, so that an interrupted run keeps its results.
   process.once("exit", () => page.write());
 }
-const names = contestants.map(({ name }) => name);
+/** The results so far, by the name of the program that Kvorum is compared with. */
+const resultsByPeer = new Map<string | undefined, readonly BenchResult[]>();
 {
   using loader = new Loader();
   const bench: BenchContext = {
@@ -126,7 +132,10 @@ const names = contestants.map(({ name }) => name);
     else if (!(await page.record(name, () => section(bench)))) process.exitCode = 1;
     console.error(`${name} took ${Math.round((performance.now() - startedAt) / 1000)} s`);
     // Print after each section so that an interrupted run still has partial results.
-    printTable(figures.all().slice(before), names);
+    const results = figures.all().slice(before);
+    const peer = SECTION_PEERS[name]?.toLowerCase() ?? contestants[1]?.name;
+    printResults(results, peer);
+    resultsByPeer.set(peer, [...(resultsByPeer.get(peer) ?? []), ...results]);
   }
 }
 
@@ -137,13 +146,17 @@ const { model = "unknown processor", length: cores = 0 } = {
 console.log(
   `\n${cores} × ${model.trim()}, ${(totalmem() / 2 ** 30).toFixed(0)} GB, Node ${process.versions.node}; rounds of ${seconds} s, at least ${rounds} of each\n`,
 );
-if (chosen.length > 1) printTable(figures.all(), names);
+if (chosen.length > 1) for (const [peer, results] of resultsByPeer) printResults(results, peer);
 if (options.json !== undefined)
   writeFileSync(
     options.json,
     `${JSON.stringify({ contestants, figures: figures.all() }, undefined, 2)}\n`,
   );
 process.exit();
+
+function printResults(results: readonly BenchResult[], peer: string | undefined): void {
+  printTable(results, peer === undefined ? ["kvorum"] : ["kvorum", peer]);
+}
 
 function resolveProgram(
   given: string | undefined,

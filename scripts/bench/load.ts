@@ -5,6 +5,9 @@ import { RawConnection, requestBytes } from "./raw-connection.ts";
 /** Sends requests to one server in a loop over several connections. */
 export interface LoadJob {
   readonly host: string;
+  /** Defaults to the agent's HTTP port. */
+  readonly port?: number;
+  readonly useTls?: boolean;
   /**
    * `path` repeats one read. `requests` holds raw base64 requests that are distributed across the
    * connections.
@@ -59,7 +62,8 @@ async function run(job: LoadJob): Promise<LoadResult> {
         if (now >= stopAt) loop.ended();
         else send(loop, now);
       };
-      loop.connection = await RawConnection.open(job.host, 8500, answered, () => loop.ended());
+      const { host, port = 8500, useTls } = job;
+      loop.connection = await RawConnection.open(host, port, answered, () => loop.ended(), useTls);
     }),
   );
   const begun = performance.now();

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { getProgramFamily } from "../../test/support/programs.ts";
 import type { BenchContext } from "./contestants.ts";
-import { type BenchResult, format, median } from "./results.ts";
+import { type BenchResult, format, median, SECTION_PEERS } from "./results.ts";
 
 /** The sections of the page and their headings, in the order in which they run. */
 export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
@@ -14,6 +14,7 @@ export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
   dns: "DNS over UDP, one server",
   failover: "Failover, three servers",
   waiting: "Blocking queries, three servers",
+  ingress: "Ingress proxy, beside Traefik",
 };
 
 /**
@@ -111,7 +112,7 @@ export class ResultsPage {
         figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s. Idle
         costs are measured once. KV requests go to the leader, with values of 100 bytes and the
         default consistency mode. CPU time is the sum over all servers unless a row says otherwise.`),
-      wrap(`The ratio is Kvorum's figure divided by Consul's. Higher is better for rates, and lower
+      wrap(`The ratio is Kvorum's figure divided by the other program's. Higher is better for rates, and lower
         is better for everything else. A difference below ${tiePercent}% counts as a tie.`),
     ];
     for (const [name, heading] of Object.entries(PAGE_SECTIONS)) {
@@ -119,9 +120,10 @@ export class ResultsPage {
       const rows =
         section === undefined ? [] : figures.all().slice(section.firstRow, section.endRow);
       blocks.push(`### ${heading}`);
-      if (section === undefined) blocks.push("This section did not run.");
+      if (section === undefined || (section.completed && rows.length === 0))
+        blocks.push("This section did not run.");
       else if (!section.completed) blocks.push("This section did not finish; results are partial.");
-      if (rows.length > 0) blocks.push(renderTable(rows));
+      if (rows.length > 0) blocks.push(renderTable(rows, SECTION_PEERS[name]));
     }
     return blocks;
   }
@@ -149,31 +151,31 @@ export class ResultsPage {
   }
 }
 
-function renderTable(rows: readonly BenchResult[]): string {
+function renderTable(rows: readonly BenchResult[], peer = "Consul"): string {
   return [
-    "| Measurement | Kvorum | Consul | Ratio | Ahead |",
+    `| Measurement | Kvorum | ${peer} | Ratio | Ahead |`,
     "| --- | --: | --: | --: | --- |",
-    ...rows.map(renderRow),
+    ...rows.map((row) => renderRow(row, peer)),
   ].join("\n");
 }
 
-function renderRow({ name, unit, better, ours, theirs }: BenchResult): string {
-  const [kvorum, consul] = [median(ours), median(theirs)];
+function renderRow({ name, unit, better, ours, theirs }: BenchResult, peer: string): string {
+  const [kvorum, other] = [median(ours), median(theirs)];
   const suffix = unit === "per second" ? "/s" : unit.startsWith("%") ? unit : ` ${unit}`;
   const withUnit = (value: number): string => format(value) + (Number.isNaN(value) ? "" : suffix);
-  const advantage = better === "more" ? kvorum / consul : consul / kvorum;
-  const cells = [name, withUnit(kvorum), withUnit(consul), format(kvorum / consul)];
-  return `| ${cells.join(" | ")} | ${nameWinner(advantage)} |`;
+  const advantage = better === "more" ? kvorum / other : other / kvorum;
+  const cells = [name, withUnit(kvorum), withUnit(other), format(kvorum / other)];
+  return `| ${cells.join(" | ")} | ${nameWinner(advantage, peer)} |`;
 }
 
 /**
  * Returns the label of the winning program, or "Tie". `advantage` is the factor by which Kvorum
- * outperforms Consul.
+ * outperforms the peer.
  */
-function nameWinner(advantage: number): string {
+function nameWinner(advantage: number, peer: string): string {
   if (Number.isNaN(advantage)) return "Not measured";
   if (advantage >= TIE_FACTOR) return "Kvorum";
-  return advantage <= 1 / TIE_FACTOR ? "**Consul**" : "Tie";
+  return advantage <= 1 / TIE_FACTOR ? `**${peer}**` : "Tie";
 }
 
 function describeMachine(): string {

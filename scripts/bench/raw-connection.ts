@@ -1,4 +1,6 @@
 import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { TEST_CA_CERT } from "../../test/support/tls.ts";
 
 const HEAD_END = Buffer.from("\r\n\r\n");
 const CHUNKS_END = Buffer.from("0\r\n\r\n");
@@ -24,36 +26,35 @@ export class RawConnection {
   #onAnswer: (status: number) => void = () => {};
   #onEnd: (error: Error | undefined) => void = () => {};
 
-  private constructor(host: string, port: number) {
+  private constructor(host: string, port: number, useTls: boolean) {
     const callback = (length: number): boolean => {
       this.#take(READ_BUFFER.subarray(0, length));
       return true;
     };
-    this.#socket = connect({
-      host,
-      port,
-      noDelay: true,
-      onread: { buffer: READ_BUFFER, callback },
-    });
+    const options = { host, port, noDelay: true, onread: { buffer: READ_BUFFER, callback } };
+    this.#socket = useTls
+      ? connectTls({ ...options, servername: "localhost", ca: TEST_CA_CERT })
+      : connect(options);
     this.#socket.on("error", (error) => this.#onEnd(error));
     this.#socket.on("close", () => this.#onEnd(undefined));
   }
 
   /**
    * Opens a connection. `onResponse` receives the status of each complete response. `onEnd` may be
-   * called twice.
+   * called twice. With `useTls`, the server must present the test certificate for `localhost`.
    */
   static open(
     host: string,
     port: number,
     onResponse: (status: number) => void,
     onEnd: (error: Error | undefined) => void = () => {},
+    useTls = false,
   ): Promise<RawConnection> {
     return new Promise((resolve, reject) => {
-      const connection = new RawConnection(host, port);
+      const connection = new RawConnection(host, port, useTls);
       connection.#onEnd = (error) =>
         reject(error ?? new Error(`${host}:${port} closed the connection`));
-      connection.#socket.once("connect", () => {
+      connection.#socket.once(useTls ? "secureConnect" : "connect", () => {
         connection.#onAnswer = onResponse;
         connection.#onEnd = onEnd;
         resolve(connection);

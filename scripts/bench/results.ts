@@ -9,6 +9,12 @@ export interface BenchResult {
   readonly etcd: readonly number[];
 }
 
+/** The sections that compare Kvorum with a program other than Consul, and that program's name. */
+export const SECTION_PEERS: Readonly<Record<string, string>> = {
+  ingress: "Traefik",
+  kubernetes: "Kubernetes",
+};
+
 /** Collects values by name while rounds of the contestants alternate. */
 export class BenchResults {
   readonly #figures = new Map<
@@ -21,7 +27,7 @@ export class BenchResults {
   >();
 
   /**
-   * Records one measured value. `contestant` is 0 for Kvorum, 1 for the Consul-compatible peer and
+   * Records one measured value. `contestant` is 0 for Kvorum, 1 for the section's peer and
    * 2 for etcd.
    */
   add(

@@ -64,6 +64,13 @@ export class Host implements AsyncDisposable {
   }
 
   async start(): Promise<void> {
+    await this.boot();
+    if (this.#options.hasEngine !== false) await this.startEngine();
+    await this.startAgent();
+  }
+
+  /** Creates the host's namespaces without starting the engine or the agent. */
+  async boot(): Promise<void> {
     const { folder, namespace } = this.#options;
     rmSync(join(folder, "x"), { recursive: true, force: true });
     // Remove the stale PID file. After a power failure, another process may have that PID, and
@@ -95,8 +102,6 @@ export class Host implements AsyncDisposable {
       30_000,
       10,
     );
-    if (this.#options.hasEngine !== false) await this.startEngine();
-    await this.startAgent();
   }
 
   /** Starts the engine. By default, containers keep running when the engine stops. */
@@ -112,13 +117,13 @@ export class Host implements AsyncDisposable {
     ];
     const network = ["--userland-proxy=false", "--iptables=false", "--ip6tables=false"];
     const command = this.#options.engineCommand ?? [engineProgram(), ...network, "--live-restore"];
-    this.#engine = this.#run("engine", [
+    this.#engine = this.spawn("engine", [
       ...command,
       ...folders,
       "-H",
       this.#socket,
       "--cgroup-parent",
-      this.#cgroup,
+      this.cgroup,
     ]);
     await until(
       `the engine on ${this.name} responds`,
@@ -142,7 +147,7 @@ export class Host implements AsyncDisposable {
       "-dns-port=-1",
       ...agentFlags,
     ];
-    this.#agent = this.#run("agent", [
+    this.#agent = this.spawn("agent", [
       this.program,
       "agent",
       ...own,
@@ -199,10 +204,11 @@ export class Host implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill();
-    await removeCgroups(this.#cgroup);
+    await removeCgroups(this.cgroup);
   }
 
-  #run(what: string, words: readonly string[]): RunningProgram {
+  /** Starts a program on the host. Its output goes to `what.log` in the host's directory. */
+  spawn(what: string, words: readonly string[]): RunningProgram {
     return new RunningProgram({
       command: "nsenter",
       args: [...this.#nsenterArgs(), ...words],
@@ -227,7 +233,8 @@ export class Host implements AsyncDisposable {
     return `unix://${this.#options.folder}/s`;
   }
 
-  get #cgroup(): string {
+  /** The parent cgroup of the host's containers. It is removed with the host. */
+  get cgroup(): string {
     return `/kvorum-test-${this.#options.namespace}`;
   }
 }

@@ -107,6 +107,7 @@ export { serviceSpecSchema } from "./workload/schemas/service.ts";
 export * from "./workload/service-options.ts";
 export type * from "./workload/spec.ts";
 export * from "./workload/streams.ts";
+export * from "./workload/task-failures.ts";
 export * from "./workload/task-features.ts";
 export * from "./workload/task-stream.ts";
 export type * from "./workload/traffic.ts";

@@ -59,6 +59,7 @@ import type {
   RaftServerState,
   ServerStats,
 } from "./operator.ts";
+import type { Overview } from "./overview.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
 import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
@@ -546,6 +547,16 @@ export const RPC_METHODS = {
       options: writeOptionsSchema,
     },
     returns<JournalPage>(),
+    { looks: true },
+  ),
+
+  /**
+   * Summarizes the cluster's health from this server's state. `workloads` requests the
+   * orchestrator's objects, and a non-empty `service` selects one service's problems.
+   */
+  "Internal.Overview": defineLocalMethod(
+    { service: text, workloads: flag, options: writeOptionsSchema },
+    returns<Overview>(),
     { looks: true },
   ),
 

@@ -11,6 +11,7 @@ import { Controllers } from "./controllers.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
+import type { WorkloadSummaryCache } from "./overview/cache.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { StreamRelay } from "./streams/relay.ts";
@@ -56,6 +57,7 @@ export function createOrchestrator(
   const logs = new LogExchange(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const traffic = new RoutingTablePublisher(context);
+  let summaries: WorkloadSummaryCache | undefined;
   /**
    * The latest leadership term in which this server became ready. The server is ready once it has
    * applied all earlier writes and the swarm exists.
@@ -116,6 +118,12 @@ export function createOrchestrator(
       await deleteRemovedVolumes(context, report);
       return reports.take(report);
     }),
+    async summarize() {
+      if (context.view().cluster === undefined) return undefined;
+      const { WorkloadSummaryCache } = await import("./overview/cache.ts");
+      summaries ??= new WorkloadSummaryCache(context);
+      return summaries.get();
+    },
     admit: onceReady((admission) => admissions.take(admission)),
   };
 }

@@ -16,6 +16,7 @@ export type {
   OrchestratorContext,
   OrchestratorFactory,
   OrchestratorService,
+  WorkloadSummary,
 } from "./orchestrator-service.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateHub } from "./state-hub.ts";

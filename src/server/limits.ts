@@ -185,3 +185,10 @@ export const VERSION_POLL_MS = 500;
  * their versions.
  */
 export const VERSION_NEGOTIATION_MS = 3_000;
+
+/** Problems, and also rollouts, in one overview. The most severe problems are listed. */
+export const MAX_OVERVIEW_ITEMS = 200;
+export const MAX_OVERVIEW_NODES = 1_000;
+/** Task groups in one overview, across all nodes. They take about 90 bytes each. */
+export const MAX_OVERVIEW_TASK_GROUPS = 3_000;
+export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;

@@ -10,7 +10,10 @@ import type {
   NodeAdmissionRequest,
   NodeAdmissionResult,
   NodeReport,
+  OverviewNode,
+  Problem,
   ReceivedFrames,
+  Rollout,
   SendOutcome,
   StreamFrame,
   StreamOffer,
@@ -45,6 +48,11 @@ export interface OrchestratorService {
     checkHost?: () => void,
   ): Promise<ControlResult<ControlValue<M>>>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
+  /**
+   * Summarizes the services and nodes, or resolves with `undefined` if there is no swarm. Unlike
+   * the other methods, it is also called on followers.
+   */
+  summarize(): Promise<WorkloadSummary | undefined>;
   admit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult>;
   /**
    * Adds task output to a log session. Resolves with `false` if the session no longer has a reader.
@@ -93,6 +101,15 @@ export interface OrchestratorService {
    * `waitMs`.
    */
   retire(request: { readonly taskId: string; readonly waitMs: number }): Promise<boolean>;
+}
+
+/** The orchestrator's part of the cluster overview, before any limit or filter is applied. */
+export interface WorkloadSummary {
+  readonly problems: readonly Problem[];
+  readonly rollouts: readonly Rollout[];
+  readonly nodes: readonly OverviewNode[];
+  readonly services: number;
+  readonly runningTasks: number;
 }
 
 /** Relays streams between clients and tasks. See `STREAM_METHODS`. */

@@ -318,8 +318,10 @@ class Dispatcher {
     method: M,
     request: MethodRequest<M>,
   ): Promise<MethodResponse<M>> {
-    const { context } = this.#leaderDeps;
-    return context.access.call(method, request, () => LOCAL_HANDLERS[method](context, request));
+    const { context, orchestrator } = this.#leaderDeps;
+    return context.access.call(method, request, () =>
+      LOCAL_HANDLERS[method](context, request, orchestrator),
+    );
   }
 
   async #callLeader<M extends LeaderMethodName>(

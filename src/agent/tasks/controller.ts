@@ -3,7 +3,7 @@ import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/index.ts";
-import { formatExitError, isTransient } from "./errors.ts";
+import { formatExitError, isImageError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
   TaskAssignment,
@@ -214,12 +214,17 @@ export class TaskController {
     }
   }
 
-  async #finish({ info, error }: TaskExit): Promise<void> {
+  async #finish({ info, error, isUnhealthy }: TaskExit): Promise<void> {
     // Report the exit without waiting for deregistration, so that a replacement can start.
     const deregistered = this.#deregister();
     const exitCode = info.exitCode ?? 0;
     if (exitCode === 0 && error === "") this.#transition("complete", { message: "finished", info });
-    else this.#transition("failed", { error: formatExitError(exitCode, error), info });
+    else
+      this.#transition("failed", {
+        error: formatExitError(exitCode, error),
+        info,
+        ...(isUnhealthy === true && { cause: "unhealthy" }),
+      });
     await deregistered;
   }
 
@@ -274,6 +279,7 @@ export class TaskController {
     await this.#deregister();
     this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", {
       error: getErrorMessage(error),
+      ...(isImageError(error) && { cause: "image-pull-failed" }),
     });
   }
 
@@ -293,9 +299,10 @@ export class TaskController {
       readonly message?: string;
       readonly error?: string;
       readonly info?: TaskRuntimeInfo;
+      readonly cause?: TaskStatus["cause"];
     },
   ): void {
-    const { info } = details;
+    const { info, cause } = details;
     const { message, containerId, pid, exitCode, ports } = this.#status;
     this.#status = {
       state,
@@ -307,6 +314,7 @@ export class TaskController {
       exitCode: info === undefined ? exitCode : info.exitCode,
       ports: info?.ports ?? ports,
       ...(info?.outOfMemory === true && { outOfMemory: true }),
+      ...(cause && { cause }),
       ...this.#getContainerFields(state),
     };
     this.#options.onStatus(this.#status);

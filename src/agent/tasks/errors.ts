@@ -33,6 +33,14 @@ export function isTransient(error: unknown): boolean {
   return error instanceof KvorumError && (error.code === "unavailable" || error.code === "timeout");
 }
 
+/** Returns whether a task failed because its image is not on the node and cannot be pulled. */
+export function isImageError(error: unknown): boolean {
+  return (
+    error instanceof TaskError &&
+    (error.reason === "image-pull-failed" || error.reason === "image-missing")
+  );
+}
+
 /** Formats the error message of a task that exited unsuccessfully. */
 export function formatExitError(exitCode: number, reason: string): string {
   if (exitCode === 0) return `task: ${reason}`;

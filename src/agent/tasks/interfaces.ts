@@ -182,6 +182,8 @@ export interface TaskRuntimeInfo {
 export interface TaskExit {
   readonly info: TaskRuntimeInfo;
   readonly error: string;
+  /** Set if the driver stopped the task because its health check failed. */
+  readonly isUnhealthy?: boolean;
 }
 
 /**

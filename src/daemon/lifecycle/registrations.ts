@@ -9,6 +9,7 @@ import {
   isSwarmId,
   type LocalService,
   type ServiceDefinition,
+  TASK_CHECK_NAME,
   type TaskRow,
 } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
@@ -124,7 +125,7 @@ function looksLikeTask({ id, meta }: LocalService): boolean {
  */
 const TASK_CHECK: CheckDefinition = {
   ...EMPTY_CHECK_DEFINITION,
-  name: "Health check of the task",
+  name: TASK_CHECK_NAME,
   status: "passing",
   ttlMs: NEVER_EXPIRES_MS,
 };

@@ -4,6 +4,9 @@ import type { ContainerSpec, LabelSelector, Labels, TaskSpec } from "./spec.ts";
 /** Number of task ID characters in an instance name. */
 const INSTANCE_SUFFIX_LENGTH = 7;
 
+/** The name of the catalog check that reflects a task's health. */
+export const TASK_CHECK_NAME = "Health check of the task";
+
 /** Returns a task's zero-based position among the replicas of its service. */
 export function getOrdinal({ slot }: Pick<TaskRow, "slot">): number {
   return Math.max(0, slot - 1);

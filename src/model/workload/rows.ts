@@ -404,6 +404,8 @@ export interface TaskStatus {
   readonly address?: string;
   /** Set if the task ended because it exceeded its memory limit. */
   readonly outOfMemory?: boolean;
+  /** Classifies the `error` of a failed or rejected task, if the cause is one of these. */
+  readonly cause?: "image-pull-failed" | "unhealthy";
 }
 
 export interface TaskNetwork {

@@ -263,6 +263,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Status.Pledge": OPEN,
   "Status.Server": OPEN,
   "Journal.Read": OPEN, // filters each event by read access
+  "Internal.Overview": OPEN, // filters each entry by read access
   "Operator.Usage": operatorRead,
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,

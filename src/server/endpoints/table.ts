@@ -16,6 +16,7 @@ import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
+import { readOverview } from "../overview.ts";
 import { upgradeRequiredError } from "../state/index.ts";
 import { readNodeHistory, readServiceHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
@@ -79,11 +80,13 @@ export const LOCAL_HANDLERS: {
   readonly [M in LocalMethodName]: (
     context: ServerContext,
     request: MethodRequest<M>,
+    orchestrator: OrchestratorService | undefined,
   ) => MethodResponse<M> | Promise<MethodResponse<M>>;
 } = {
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
+  "Internal.Overview": readOverview,
   "Journal.Read": readJournal,
   "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,

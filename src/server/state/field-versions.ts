@@ -110,6 +110,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/status.containers": [3, "keep"],
   "tasks/status.address": [3, "keep"],
   "tasks/status.outOfMemory": [3, "keep"],
+  "tasks/status.cause": [3, "keep"],
   ...declareRequired(3, TASK_SPECS, [
     "Namespace",
     "Labels",

@@ -94,6 +94,7 @@ const REQUESTS: readonly (readonly [
   [200, "GET", "internal/ui/nodes?filter=Node==nobody"],
   [404, "GET", "internal/ui/node/nobody"],
   [200, "GET", "internal/ui/services"],
+  [200, "GET", "internal/ui/overview?service=none"],
   [200, "GET", "internal/ui/list/keys?search=nothing"],
   [
     200,
@@ -166,7 +167,7 @@ const VOLATILE_PATTERNS = [
   [/[0-9a-f]{8}-[0-9a-f-]{27}/g, "UUID"],
   [/"(Create|Modify|Lock)Index":\d+/g, '"$1Index":0'],
   [
-    /"(LastContact|LastContactMs|StableSince|LastIndex|CommitIndex|AppliedIndex)":("[^"]*"|\d+)/g,
+    /"(LastContact|LastContactMs|StableSince|LastIndex|CommitIndex|AppliedIndex|Now)":("[^"]*"|\d+)/g,
     '"$1":0',
   ],
   [/"Coord":\{[^}]*\}/g, '"Coord":{}'],

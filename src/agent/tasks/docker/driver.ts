@@ -160,6 +160,7 @@ export class EngineDriver implements TaskDriver {
   async ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
     using changes = this.#watch.subscribe(work.task.id);
     let error = "";
+    let isUnhealthy = false;
     for (;;) {
       const state = await this.#inspect(work, signal).catch((error: unknown) =>
         // Ignore the event's exit code for a supervised task, because the event may belong to any
@@ -168,10 +169,15 @@ export class EngineDriver implements TaskDriver {
       );
       if (!state.running) {
         await this.#release(work);
-        return { info: state.info, error: error || state.error };
+        return {
+          info: state.info,
+          error: error || state.error,
+          ...(isUnhealthy && { isUnhealthy }),
+        };
       }
       if (state.health === "unhealthy") {
         error = "dockerexec: unhealthy container";
+        isUnhealthy = true;
         await this.#stopContainer(getDockerName(work), getContainerSpec(work));
       } else if (
         state.sandbox !== undefined &&

@@ -134,7 +134,11 @@ export class ProcessDriver implements TaskDriver {
     const info = await this.#getRuntimeInfo(work, record);
     const outOfMemory = ranOutOfMemory && info.exitCode !== 0;
     const { fault = "" } = (await this.#taskDirectory(id).read()) ?? {};
-    return { info: { ...info, outOfMemory }, error: fault || (outOfMemory ? "out of memory" : "") };
+    return {
+      info: { ...info, outOfMemory },
+      error: fault || (outOfMemory ? "out of memory" : ""),
+      ...(fault !== "" && { isUnhealthy: true }),
+    };
   }
 
   async stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {

@@ -22,6 +22,7 @@ import { uiListRoutes } from "./lists.ts";
 import { meshRoutes } from "./mesh.ts";
 import { operatorRoutes } from "./operator.ts";
 import { operatorStateRoutes } from "./operator-state.ts";
+import { overviewRoutes } from "./overview.ts";
 import { profileRoutes } from "./profiles.ts";
 import { queryRoutes } from "./query.ts";
 import { sessionRoutes } from "./session.ts";
@@ -46,6 +47,7 @@ export const ROUTES: readonly Route[] = [
   ...instanceRoutes,
   ...internalRoutes,
   ...uiListRoutes,
+  ...overviewRoutes,
   ...queryRoutes,
   ...statusRoutes,
   ...operatorRoutes,

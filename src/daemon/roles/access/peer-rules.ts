@@ -94,6 +94,7 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "ConfigEntry.Apply": open,
   "ConfigEntry.Delete": open,
   "Journal.Read": open,
+  "Internal.Overview": ({ workloads }) => (workloads ? adminPeerRule() : open()),
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
       ? open()

@@ -18,6 +18,7 @@ const ROUTES = {
     GET /v1/health/checks/*service; GET /v1/health/state/*state; GET /v1/health/service/*service;
     GET /v1/health/connect/*service; GET /v1/health/services; GET /v1/internal/ui/nodes;
     GET /v1/internal/ui/node/*node; GET /v1/internal/ui/services; GET,POST /v1/query;
+    GET /v1/internal/ui/overview;
     GET,PUT,DELETE,OPTIONS,* /v1/query/*query; GET /v1/status/leader; GET /v1/status/peers;
     GET /v1/operator/raft/configuration; GET /v1/operator/kvorum/raft;
     GET /v1/operator/autopilot/configuration; GET /v1/operator/autopilot/health;
@@ -99,7 +100,7 @@ const METHODS = {
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
-    Kubernetes.Delete; Stream.Open;
+    Kubernetes.Delete; Stream.Open; Internal.Overview;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `

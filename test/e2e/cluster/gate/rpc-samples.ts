@@ -134,6 +134,7 @@ export function buildRpcSample(
     }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
+    ...(method === "Internal.Overview" && { service: "", workloads: true }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),
   };
 }

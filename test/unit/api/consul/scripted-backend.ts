@@ -284,6 +284,15 @@ const DEFAULTS: Required<Script> = {
   "Status.Server": () => {
     throw new KvorumError("internal", "no route asks this");
   },
+  "Internal.Overview": () => ({
+    Now: 0,
+    Quorum: { Leader: "", Voters: 0, FailureTolerance: 0, Servers: [] },
+    Orchestrated: false,
+    Problems: [],
+    Rollouts: [],
+    Nodes: [],
+    Totals: { Problems: 0, Rollouts: 0, Nodes: 0, Services: 0, RunningTasks: 0 },
+  }),
   "Journal.Read": () => ({
     journal: "j",
     server: "n1",

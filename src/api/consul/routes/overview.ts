@@ -1,0 +1,35 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { writeOptions } from "../reads.ts";
+import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { jsonResponse } from "../route-response.ts";
+import { withWorkloadAccess } from "../workload-access.ts";
+
+/** Kvorum extension that summarizes the cluster's health for the web UI. */
+export const overviewRoutes: readonly Route[] = [
+  {
+    method: "GET",
+    path: "/v1/internal/ui/overview",
+    description:
+      "List everything unhealthy with its reason, rollouts in progress, the quorum and the nodes. Works without a leader",
+    parameters: [
+      queryParam("service", "text", "Only this service's problems and rollout, and no nodes"),
+      queryParam("dc", "text", "The datacenter. Defaults to the agent's"),
+      queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
+    ],
+    body: NO_BODY,
+    responses: { 200: "Now, Quorum, Orchestrated, Problems, Rollouts, Nodes, Totals" },
+    async handle(call, context) {
+      const request = { service: call.query.get("service"), options: writeOptions(call, context) };
+      const overview = await withWorkloadAccess(call, context, (workloads) =>
+        context.backend.call("Internal.Overview", { ...request, workloads }),
+      ).catch(explainOlderServer);
+      return jsonResponse(JSON.stringify(overview));
+    },
+  },
+];
+
+/** Replaces the error of a server that does not know the method. */
+function explainOlderServer(error: unknown): never {
+  if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+  throw new KvorumError("unavailable", "The overview is available once the servers are upgraded");
+}

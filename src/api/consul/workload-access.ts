@@ -1,0 +1,28 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
+import { authorizeCaller } from "../callers/index.ts";
+import type { Call } from "./call.ts";
+import type { RouteContext } from "./route.ts";
+
+/**
+ * Runs a read that is open to all callers, but that includes the orchestrator's objects only for
+ * administrators. Calls `read` without them if this agent or a server denies that access, as the
+ * servers of a restricted swarm do for workers.
+ */
+export async function withWorkloadAccess<T>(
+  { source: { request }, token }: Call,
+  { callers }: RouteContext,
+  read: (includesWorkloads: boolean) => MaybeAsync<T>,
+): Promise<T> {
+  try {
+    if (callers !== undefined) {
+      if (request === undefined) return await toAwaitable(read(false));
+      await authorizeCaller(callers, { request, privilege: "admin", token });
+    }
+    return await toAwaitable(read(true));
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === "permission-denied")
+      return toAwaitable(read(false));
+    throw error;
+  }
+}

@@ -1,0 +1,108 @@
+import type { ContainerStatus, ContainerWaitReason } from "./container.ts";
+import type { ServiceRow, TaskRow } from "./rows.ts";
+
+/** One failure of a task, or of a container that restarts within its task. */
+export interface TaskFailure {
+  readonly task: TaskRow;
+  /** `rejected` means that the task or container could not be created. */
+  readonly cause: "out-of-memory" | "image-pull-failed" | "unhealthy" | "rejected" | "failed";
+  /** The container's name, or empty if the task does not report its containers. */
+  readonly container: string;
+  /** Unix milliseconds, by the node's clock. */
+  readonly at: number;
+  readonly exitCode: number | undefined;
+  readonly message: string;
+  /** True if the container is still blocked. `at` is then the task's creation time. */
+  readonly isOngoing: boolean;
+}
+
+const BLOCKING_REASONS: Readonly<Partial<Record<ContainerWaitReason, TaskFailure["cause"]>>> = {
+  "image-missing": "image-pull-failed",
+  "image-pull-failed": "image-pull-failed",
+  "invalid-config": "rejected",
+};
+
+/** Returns the failures that a task's status shows. A requested stop is not a failure. */
+export function listTaskFailures(task: TaskRow): readonly TaskFailure[] {
+  const { state, at, error, exitCode, containers = [], outOfMemory, cause } = task.status;
+  const failures = containers.flatMap((container) => [
+    ...listFailedExit(task, container),
+    ...listBlockedStart(task, container),
+  ]);
+  if (failures.length > 0 || (state !== "failed" && state !== "rejected")) return failures;
+  return [
+    {
+      task,
+      cause: outOfMemory === true ? "out-of-memory" : (cause ?? state),
+      container: "",
+      at,
+      exitCode,
+      message: error,
+      isOngoing: false,
+    },
+  ];
+}
+
+function isStopRequested({ desiredState }: TaskRow): boolean {
+  return desiredState === "shutdown" || desiredState === "remove";
+}
+
+function listFailedExit(task: TaskRow, { name, lastExit }: ContainerStatus): TaskFailure[] {
+  if (lastExit === undefined || (lastExit.code === 0 && lastExit.message === undefined)) return [];
+  const { code, finishedAt, outOfMemory = false, message } = lastExit;
+  // When a task ends, its remaining containers are stopped, and often exit with a non-zero code.
+  const isUnexpected =
+    task.status.state === "failed"
+      ? code === task.status.exitCode
+      : task.status.state !== "complete" && !isStopRequested(task);
+  if (!isUnexpected && !outOfMemory) return [];
+  return [
+    {
+      task,
+      cause: outOfMemory ? "out-of-memory" : "failed",
+      container: name,
+      at: finishedAt,
+      exitCode: code,
+      message: message ?? `non-zero exit (${code})`,
+      isOngoing: false,
+    },
+  ];
+}
+
+function listBlockedStart(task: TaskRow, container: ContainerStatus): TaskFailure[] {
+  const { name, state, reason, message = "" } = container;
+  const cause = state === "waiting" && reason !== undefined ? BLOCKING_REASONS[reason] : undefined;
+  if (cause === undefined || isStopRequested(task)) return [];
+  const at = task.createdAt;
+  return [{ task, cause, container: name, at, exitCode: undefined, message, isOngoing: true }];
+}
+
+export function findLatestFailure(failures: readonly TaskFailure[]): TaskFailure | undefined {
+  return failures.reduce<TaskFailure | undefined>(
+    (latest, failure) => (latest === undefined || failure.at > latest.at ? failure : latest),
+    undefined,
+  );
+}
+
+/**
+ * Returns the task that made a service's update pause or roll back, and its error. Returns
+ * `undefined` if the update did not fail, or if the task is no longer in the history.
+ */
+export function findRolloutFailure(
+  { updateStatus, specIndex }: ServiceRow,
+  tasks: readonly TaskRow[],
+): { readonly taskId: string; readonly message: string } | undefined {
+  const { state = "completed", awaitsPromotion = false } = updateStatus ?? {};
+  if (state === "completed" || state === "updating" || awaitsPromotion) return undefined;
+  const isRolledBack = state === "rollback_started" || state === "rollback_completed";
+  const candidates = tasks.filter((task) => !isRolledBack || task.specIndex !== specIndex);
+  const newestIndex = candidates.reduce((newest, task) => Math.max(newest, task.specIndex), 0);
+  const suspects = candidates.filter((task) => task.specIndex === newestIndex);
+  const failure = findLatestFailure(suspects.flatMap(listTaskFailures));
+  if (failure !== undefined) {
+    const message = failure.cause === "out-of-memory" ? "out of memory" : failure.message;
+    return { taskId: failure.task.id, message };
+  }
+  const pending = suspects.find(({ status }) => status.state === "pending" && status.error !== "");
+  return pending && { taskId: pending.id, message: pending.status.error };
+}

@@ -1,0 +1,58 @@
+import type { OrchestratorContext, WorkloadSummary } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { TimeSlicer } from "../time-slicer.ts";
+import { MAX_SUMMARY_AGE_MS, MAX_SUMMARY_STALENESS_MS, SUMMARY_REUSE_FACTOR } from "./limits.ts";
+import { summarizeWorkloads } from "./summary.ts";
+
+const SUMMARIZED_TABLES = ["nodes", "services", "tasks", "resources"] as const;
+
+interface CachedSummary {
+  readonly summary: WorkloadSummary;
+  /** Held weakly, so that the cache does not retain an old version of the tables. */
+  readonly roots: readonly WeakRef<object>[];
+  readonly finishedAt: number;
+  readonly durationMs: number;
+}
+
+/** Shares workload summaries between callers, and computes at most one at a time. */
+export class WorkloadSummaryCache {
+  readonly #context: Pick<OrchestratorContext, "platform" | "view">;
+  #cached: CachedSummary | undefined;
+  #pending: Promise<WorkloadSummary> | undefined;
+
+  constructor(context: Pick<OrchestratorContext, "platform" | "view">) {
+    this.#context = context;
+  }
+
+  async get(): Promise<WorkloadSummary> {
+    const view = this.#context.view();
+    if (this.#cached !== undefined && this.#isUsable(this.#cached, view))
+      return this.#cached.summary;
+    this.#pending ??= this.#compute(view).finally(() => {
+      this.#pending = undefined;
+    });
+    return this.#pending;
+  }
+
+  #isUsable({ roots, finishedAt, durationMs }: CachedSummary, view: SwarmView): boolean {
+    const isUnchanged = listRoots(view).every((root, at) => root === roots[at]?.deref());
+    const maxAgeMs = isUnchanged
+      ? MAX_SUMMARY_AGE_MS
+      : Math.min(MAX_SUMMARY_STALENESS_MS, durationMs * SUMMARY_REUSE_FACTOR);
+    return this.#context.platform.clock.now() - finishedAt < maxAgeMs;
+  }
+
+  async #compute(view: SwarmView): Promise<WorkloadSummary> {
+    const { clock } = this.#context.platform;
+    const startedAt = clock.now();
+    const summary = await new TimeSlicer(clock).drive(summarizeWorkloads(view, clock.wall()));
+    const finishedAt = clock.now();
+    const roots = listRoots(view).map((root) => new WeakRef(root));
+    this.#cached = { summary, roots, finishedAt, durationMs: finishedAt - startedAt };
+    return summary;
+  }
+}
+
+function listRoots(view: SwarmView): readonly object[] {
+  return SUMMARIZED_TABLES.map((table) => view[table].root);
+}

@@ -1,0 +1,80 @@
+import { getResource, listResources, type Problem, type ServiceRow } from "../../model/index.ts";
+import { isKind, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { getTaskRevision } from "../kubernetes/translate/task.ts";
+import { getTemplateRevision } from "../kubernetes/workloads.ts";
+
+/** Services by the UID of the object that owns them. */
+type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
+
+/** Returns the problems that only the Kubernetes objects show, and their services do not. */
+export function listKubernetesProblems(view: SwarmView): readonly Problem[] {
+  if (view.resources.size === 0) return [];
+  const services: OwnedServices = new Map(
+    Array.from(view.services.entries(), ([, row]) => [row.spec.Owner?.Uid, row]),
+  );
+  return [...listInvalidWorkloads(view, services), ...listStalledDeployments(view, services)];
+}
+
+/** Finds the workloads that the controller refused to run, from its `FailedCreate` events. */
+function listInvalidWorkloads(view: SwarmView, services: OwnedServices): readonly Problem[] {
+  const latest = new Map<string, Problem>();
+  for (const { object: event, updatedAt } of listResources(view.resources, "Event")) {
+    const { kind = "", namespace, name = "", uid = "" } = event.involvedObject ?? {};
+    if (event.reason !== "FailedCreate" || !isKind(kind)) continue;
+    const object = getResource(view.resources, kind, namespace, name)?.object;
+    const service = services.get(uid);
+    // An event outlives the error that it reports.
+    if (object?.metadata.uid !== uid || (service !== undefined && isApplied(view, object, service)))
+      continue;
+    if (updatedAt < (latest.get(uid)?.At ?? 0)) continue;
+    latest.set(uid, {
+      ...describeObject(object, service),
+      Code: "workload-invalid",
+      Severity: service === undefined ? "critical" : "warning",
+      Message: event.message ?? "",
+      At: updatedAt,
+    });
+  }
+  return [...latest.values()];
+}
+
+/** Reports whether a service runs the current pod template of its workload. */
+function isApplied(view: SwarmView, { kind, metadata }: KubeObject, service: ServiceRow): boolean {
+  const templated = (["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"] as const).find(
+    (each) => each === kind,
+  );
+  const row =
+    templated && getResource(view.resources, templated, metadata.namespace, metadata.name);
+  if (row === undefined) return true;
+  return (
+    getTemplateRevision(row.object.spec.template) === getTaskRevision(service.spec.TaskTemplate)
+  );
+}
+
+function listStalledDeployments(view: SwarmView, services: OwnedServices): readonly Problem[] {
+  return listResources(view.resources, "Deployment").flatMap(({ object }): Problem[] => {
+    const stalled = object.status?.conditions?.find(
+      ({ reason }) => reason === "ProgressDeadlineExceeded",
+    );
+    const service = services.get(object.metadata.uid);
+    if (stalled === undefined || service === undefined) return [];
+    return [
+      {
+        ...describeObject(object, service),
+        Code: "update-stalled",
+        Severity: "warning",
+        Message: stalled.message ?? "",
+        At: parseTime(stalled.lastTransitionTime ?? object.metadata.creationTimestamp),
+      },
+    ];
+  });
+}
+
+function describeObject(
+  { kind, metadata }: KubeObject,
+  service: ServiceRow | undefined,
+): Pick<Problem, "Service" | "Node" | "Count"> & { readonly Resource: string } {
+  const Resource = `${kind} ${metadata.namespace}/${metadata.name}`;
+  return { Service: service?.spec.Name ?? "", Node: "", Count: 1, Resource };
+}

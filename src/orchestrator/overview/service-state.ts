@@ -1,0 +1,81 @@
+import {
+  isOnLostNode,
+  isTaskReady,
+  type NodeRow,
+  type Problem,
+  type ProblemCode,
+  type ServiceRow,
+  type TaskRow,
+} from "../../model/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { groupBySlot, hasEnded, isRunning, SpecMatcher, shouldTaskRun } from "../plan/index.ts";
+
+/** A service and its tasks, grouped in the ways that the overview needs. */
+export interface ServiceState {
+  readonly view: SwarmView;
+  readonly service: ServiceRow;
+  readonly now: number;
+  readonly tasks: readonly TaskRow[];
+  /** The tasks of each slot, newest first. */
+  readonly slots: readonly (readonly TaskRow[])[];
+  /** Tasks that should run and have not ended, except those on lost nodes. */
+  readonly active: readonly TaskRow[];
+  readonly running: readonly TaskRow[];
+  readonly ready: number;
+  /** The number of tasks that should be ready. It is 0 for a job. */
+  readonly desired: number;
+  /** Reports whether a task belongs to the service's current spec, or to a job's current run. */
+  isCurrent(task: TaskRow): boolean;
+}
+
+export function getServiceState(view: SwarmView, service: ServiceRow, now: number): ServiceState {
+  const { job } = service;
+  const tasks = view.tasksOfService(service.id);
+  const isLost = (task: TaskRow): boolean => isOnLostNode(task, view.nodes.get(task.nodeId));
+  const active = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task) && !isLost(task));
+  const running = active.filter(isRunning);
+  const matcher = new SpecMatcher(service, (id) => view.nodes.get(id));
+  return {
+    view,
+    service,
+    now,
+    tasks,
+    slots: [...groupBySlot(tasks).values()],
+    active,
+    running,
+    ready: running.filter(isTaskReady).length,
+    desired: countDesiredTasks(service, active),
+    isCurrent: (task) =>
+      job === undefined ? matcher.has(task) : task.jobIteration === job.iteration,
+  };
+}
+
+function countDesiredTasks({ spec, job }: ServiceRow, active: readonly TaskRow[]): number {
+  if (job !== undefined || spec.Suspended === true) return 0;
+  if (spec.Mode.Global !== undefined) return new Set(active.map(({ nodeId }) => nodeId)).size;
+  return spec.Mode.Replicated?.Replicas ?? 1;
+}
+
+/** Returns the node's name in the catalog. */
+export function getNodeName(node: NodeRow | undefined): string {
+  return node?.agentName || (node?.description?.Hostname ?? "");
+}
+
+/** Builds a problem of a service. By default, it is critical if the service has no ready task. */
+export function buildProblem(
+  { view, service, ready, desired }: ServiceState,
+  code: ProblemCode,
+  { task, ...details }: Partial<Problem> & { readonly task?: TaskRow },
+): Problem {
+  return {
+    Code: code,
+    Severity: ready === 0 && desired > 0 ? "critical" : "warning",
+    Service: service.spec.Name,
+    Node: getNodeName(task && view.nodes.get(task.nodeId)),
+    Message: "",
+    Count: 1,
+    ...(task && { TaskID: task.id }),
+    ...(service.job === undefined && { Ready: ready, Desired: desired }),
+    ...details,
+  };
+}

@@ -1,0 +1,106 @@
+import {
+  isTaskReady,
+  type NodeRow,
+  type OverviewNode,
+  type OverviewResources,
+  type OverviewTaskGroup,
+  type Problem,
+  type Rollout,
+  type TaskRow,
+} from "../../model/index.ts";
+import type { WorkloadSummary } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { hasEnded, hasLeftCluster, isPlaced } from "../plan/index.ts";
+import { listKubernetesProblems } from "./kubernetes.ts";
+import { getRollout, listServiceProblems } from "./service.ts";
+import { getNodeName, getServiceState } from "./service-state.ts";
+
+/** Summarizes all services and nodes. Yields after each one, since there may be many. */
+export function* summarizeWorkloads(
+  view: SwarmView,
+  now: number,
+): Generator<void, WorkloadSummary> {
+  const problems = [...listKubernetesProblems(view)];
+  const rollouts: Rollout[] = [];
+  const tasksByNode = new Map<string, TaskRow[]>();
+  let runningTasks = 0;
+  for (const [, service] of view.services.entries()) {
+    const state = getServiceState(view, service, now);
+    problems.push(...listServiceProblems(state));
+    const rollout = getRollout(state);
+    if (rollout !== undefined) rollouts.push(rollout);
+    runningTasks += state.running.length;
+    for (const task of state.tasks) {
+      if (!isPlaced(task) || hasEnded(task)) continue;
+      const tasks = tasksByNode.get(task.nodeId) ?? [];
+      tasks.push(task);
+      tasksByNode.set(task.nodeId, tasks);
+    }
+    yield;
+  }
+  const nodes: OverviewNode[] = [];
+  for (const [id, row] of view.nodes.entries()) {
+    // A node that has left is not a failure. Its row stays until a user removes it.
+    if (hasLeftCluster(row)) continue;
+    const node = summarizeNode(row, tasksByNode.get(id) ?? []);
+    nodes.push(node);
+    problems.push(...listNodeProblems(row, node));
+    yield;
+  }
+  return { problems, rollouts, nodes, services: view.services.size, runningTasks };
+}
+
+function summarizeNode(row: NodeRow, tasks: readonly TaskRow[]): OverviewNode {
+  const Status = getNodeStatus(row);
+  const groups = new Map<string, OverviewTaskGroup>();
+  for (const task of tasks) {
+    const group = groups.get(task.serviceName);
+    groups.set(task.serviceName, {
+      Service: task.serviceName,
+      Count: (group?.Count ?? 0) + 1,
+      Ready: (group?.Ready ?? 0) + (Status !== "down" && isTaskReady(task) ? 1 : 0),
+      ...sumResources([group, task.spec.Resources?.Reservations]),
+    });
+  }
+  const Tasks = [...groups.values()].sort(
+    (a, b) =>
+      b.MemoryBytes - a.MemoryBytes || b.Count - a.Count || (a.Service < b.Service ? -1 : 1),
+  );
+  return {
+    Name: getNodeName(row),
+    ID: row.id,
+    Server: (row.observedRole ?? row.spec.Role) === "manager",
+    Status,
+    Capacity: sumResources([row.description?.Resources]),
+    Reserved: sumResources(Tasks),
+    TaskCount: tasks.length,
+    Tasks,
+  };
+}
+
+function sumResources(all: readonly (Partial<OverviewResources> | undefined)[]): OverviewResources {
+  return {
+    NanoCPUs: all.reduce((sum, each) => sum + (each?.NanoCPUs ?? 0), 0),
+    MemoryBytes: all.reduce((sum, each) => sum + (each?.MemoryBytes ?? 0), 0),
+  };
+}
+
+function getNodeStatus({ status, spec }: NodeRow): OverviewNode["Status"] {
+  if (status.state === "down") return "down";
+  if (status.code === "leaving") return "draining";
+  return ({ active: "ready", drain: "draining", pause: "paused" } as const)[spec.Availability];
+}
+
+function listNodeProblems({ status, description }: NodeRow, node: OverviewNode): Problem[] {
+  const about = { Service: "", Node: node.Name, Message: "", Count: 1 };
+  if (node.Status === "down")
+    return [{ ...about, Code: "node-down", Severity: "critical", Message: status.message }];
+  const problems: Problem[] = [];
+  if (node.Status === "draining")
+    problems.push({ ...about, Code: "node-draining", Severity: "warning" });
+  if (description?.EngineOutage === "lost") {
+    const Message = description.MissingCapabilities?.containers?.reason ?? "";
+    problems.push({ ...about, Code: "engine-down", Severity: "critical", Message });
+  }
+  return problems;
+}

@@ -1,0 +1,200 @@
+import type {
+  Check,
+  MethodRequest,
+  Overview,
+  OverviewNode,
+  OverviewQuorum,
+  Problem,
+} from "../model/index.ts";
+import { TASK_CHECK_NAME } from "../model/index.ts";
+import type { ServerContext } from "./context.ts";
+import {
+  MAX_OVERVIEW_ITEMS,
+  MAX_OVERVIEW_MESSAGE_LENGTH,
+  MAX_OVERVIEW_NODES,
+  MAX_OVERVIEW_TASK_GROUPS,
+} from "./limits.ts";
+import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
+
+const NO_WORKLOADS: WorkloadSummary = {
+  problems: [],
+  rollouts: [],
+  nodes: [],
+  services: 0,
+  runningTasks: 0,
+};
+const NO_RESOURCES = { NanoCPUs: 0, MemoryBytes: 0 };
+const NODE_HEALTH_CHECK_ID = "serfHealth";
+
+/** Reports whether the caller's token may read a node or a service of the catalog. */
+type CanRead = (resource: "node" | "service", name: string) => boolean;
+
+/**
+ * Builds the overview from this server's own state, so that it also works without a leader.
+ * Includes only what the token may read.
+ */
+export async function readOverview(
+  context: ServerContext,
+  { service, workloads, options }: MethodRequest<"Internal.Overview">,
+  orchestrator: OrchestratorService | undefined,
+): Promise<Overview> {
+  const { access, platform } = context;
+  const authorizer = access.settings.enabled ? access.tokens.authorizer(options.token) : undefined;
+  const canRead: CanRead = (resource, name) => authorizer?.allows(resource, name, "read") ?? true;
+  const showsWorkloads = workloads && (authorizer?.allowsGlobal("operator", "read") ?? true);
+  const summary = showsWorkloads ? await orchestrator?.summarize() : undefined;
+  const { rollouts, services, runningTasks, ...scheduled } = summary ?? NO_WORKLOADS;
+
+  const Quorum = getQuorum(context, canRead);
+  const failing = listFailingChecks(context, canRead);
+  const agents = listAgentNodes(context, scheduled.nodes, failing).filter(({ Name }) =>
+    canRead("node", Name),
+  );
+  const nodes = [...scheduled.nodes, ...agents].sort((a, b) => (a.Name < b.Name ? -1 : 1));
+  const isSelected = ({ Service }: { readonly Service: string }): boolean =>
+    service === "" || Service.toLowerCase() === service.toLowerCase();
+  const problems = [
+    ...listQuorumProblems(Quorum, nodes),
+    ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
+    ...scheduled.problems,
+    // The orchestrator's problems explain the checks of its tasks in more detail.
+    ...groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
+  ].filter(isSelected);
+  const selectedRollouts = rollouts.filter(isSelected);
+  return {
+    Now: Math.round(platform.clock.wall()),
+    Quorum,
+    Orchestrated: summary !== undefined,
+    Problems: problems.sort(compareProblems).slice(0, MAX_OVERVIEW_ITEMS).map(shortenMessage),
+    Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
+    Nodes: service === "" ? limitNodes(nodes) : [],
+    Totals: {
+      Problems: problems.length,
+      Rollouts: selectedRollouts.length,
+      Nodes: nodes.length,
+      Services: services,
+      RunningTasks: runningTasks,
+    },
+  };
+}
+
+function getQuorum({ raft, members }: ServerContext, canRead: CanRead): OverviewQuorum {
+  const { configuration, leader } = raft.status();
+  const alive = new Set(
+    members.servers().flatMap((each) => (each.status === "alive" ? each.id : [])),
+  );
+  const servers = configuration.servers.map(({ id, name, suffrage }) => ({
+    Name: name,
+    Leader: id === leader?.id,
+    Voter: suffrage === "voter",
+    Healthy: alive.has(id),
+  }));
+  const voters = servers.filter(({ Voter }) => Voter);
+  const spare = voters.filter(({ Healthy }) => Healthy).length - Math.floor(voters.length / 2) - 1;
+  const Servers = servers.filter(({ Name }) => canRead("node", Name));
+  return {
+    // The leader's address is public, but its name requires access to the node.
+    Leader: Servers.find(({ Leader }) => Leader)?.Name ?? leader?.address ?? "",
+    Voters: voters.length,
+    FailureTolerance: leader === undefined ? 0 : Math.max(0, spare),
+    Servers,
+  };
+}
+
+function listQuorumProblems(quorum: OverviewQuorum, nodes: readonly OverviewNode[]): Problem[] {
+  const isReported = (name: string): boolean =>
+    nodes.some((node) => node.Name === name && isDown(node));
+  const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isReported(Name));
+  return [
+    ...(quorum.Leader === "" ? [buildNodeProblem("no-leader", "")] : []),
+    ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
+  ];
+}
+
+function buildNodeProblem(Code: Problem["Code"], Node: string): Problem {
+  return { Code, Severity: "critical", Service: "", Node, Message: "", Count: 1 };
+}
+
+function isDown({ Status }: OverviewNode): boolean {
+  return Status === "down";
+}
+
+/** Returns the failing checks that the token may read, critical ones first. */
+function listFailingChecks({ state }: ServerContext, canRead: CanRead): readonly Check[] {
+  return ["critical", "warning"]
+    .flatMap((status) => state.health.state(status, {}).value)
+    .filter(
+      ({ node, serviceName }) =>
+        canRead("node", node) && (serviceName === "" || canRead("service", serviceName)),
+    );
+}
+
+/** Returns the nodes of the catalog that are not nodes of the orchestrator. */
+function listAgentNodes(
+  { state, raft }: ServerContext,
+  scheduled: readonly OverviewNode[],
+  failing: readonly Check[],
+): readonly OverviewNode[] {
+  const known = new Set(scheduled.map(({ Name }) => Name));
+  const servers = new Set(raft.status().configuration.servers.map(({ name }) => name));
+  const down = new Set(
+    failing.flatMap(({ checkId, node }) => (checkId === NODE_HEALTH_CHECK_ID ? node : [])),
+  );
+  return state.catalog
+    .nodes({})
+    .value.filter(({ node }) => !known.has(node))
+    .map(({ node }) => ({
+      Name: node,
+      ID: "",
+      Server: servers.has(node),
+      Status: down.has(node) ? "down" : "ready",
+      Capacity: NO_RESOURCES,
+      Reserved: NO_RESOURCES,
+      TaskCount: 0,
+      Tasks: [],
+    }));
+}
+
+/** Returns one problem per service or node with failing checks. Skips nodes that are down. */
+function groupFailingChecks(
+  checks: readonly Check[],
+  nodes: readonly OverviewNode[],
+  { omitsTasks }: { readonly omitsTasks: boolean },
+): readonly Problem[] {
+  const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
+  const groups = new Map<string, { readonly first: Check; count: number }>();
+  for (const check of checks) {
+    if (down.has(check.node) || (omitsTasks && check.name === TASK_CHECK_NAME)) continue;
+    const key = check.serviceName === "" ? `node ${check.node}` : `service ${check.serviceName}`;
+    const group = groups.get(key) ?? { first: check, count: 0 };
+    group.count += 1;
+    groups.set(key, group);
+  }
+  return Array.from(groups.values(), ({ first, count }) => ({
+    Code: "check-failing",
+    Severity: first.status === "critical" ? "critical" : "warning",
+    Service: first.serviceName,
+    Node: first.node,
+    Message: first.output.trim() || first.notes,
+    Count: count,
+    Check: first.name,
+  }));
+}
+
+/** Orders by severity, then problems of the cluster before those of services, then newest first. */
+function compareProblems(a: Problem, b: Problem): number {
+  const getRank = ({ Severity, Service }: Problem): number =>
+    (Severity === "critical" ? 0 : 2) + (Service === "" ? 0 : 1);
+  return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
+}
+
+function shortenMessage(problem: Problem): Problem {
+  return { ...problem, Message: problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH) };
+}
+
+/** Limits the number of nodes, and divides the limit on task groups among them. */
+function limitNodes(nodes: readonly OverviewNode[]): readonly OverviewNode[] {
+  const listed = nodes.slice(0, MAX_OVERVIEW_NODES);
+  const groupsPerNode = Math.floor(MAX_OVERVIEW_TASK_GROUPS / listed.length);
+  return listed.map((node) => ({ ...node, Tasks: node.Tasks.slice(0, groupsPerNode) }));
+}

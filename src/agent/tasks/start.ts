@@ -15,6 +15,7 @@ import {
   type TaskRow,
   type TaskStream,
 } from "../../model/index.ts";
+import type { LocalTasks } from "../usage/index.ts";
 import { findContainerSpec, selectRun } from "./container-runs.ts";
 import { NodeDescriber } from "./description.ts";
 import { EngineDriver } from "./docker/driver.ts";
@@ -33,6 +34,7 @@ import { TaskRecords } from "./supervisor/record.ts";
 import { TaskSupervisor } from "./supervisor/task.ts";
 import type { NodeIdentity } from "./task-data.ts";
 import { TaskManager, type TaskManagerOptions } from "./tasks.ts";
+import { listMeasuredTasks } from "./usage-targets.ts";
 import { VolumeRemover } from "./volume-remover.ts";
 
 export interface RunnerOptions {
@@ -101,6 +103,8 @@ export interface TaskOutput {
 export interface Runner {
   /** Whether no task is running or starting on this node. */
   readonly idle: boolean;
+  /** The tasks whose resource usage is sampled. */
+  readonly measured: LocalTasks;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /**
@@ -174,6 +178,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
           spareSandboxes,
           sharedNetworks: options.sharedNetworks,
         });
+  const processDirectory = `${options.directory}/processes`;
   const processes =
     options.processes === undefined
       ? undefined
@@ -183,7 +188,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
           logger,
           taskFiles,
           node,
-          directory: `${options.directory}/processes`,
+          directory: processDirectory,
         });
   const processDriver: TaskDriver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
   const containerDriver: TaskDriver =
@@ -234,6 +239,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     get idle() {
       return tasks.idle;
     },
+    measured: { engine, list: () => listMeasuredTasks(tasks, processDirectory) },
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);

@@ -130,6 +130,13 @@ export class TaskManager {
     return [...this.#running.values()].map(({ controller }) => controller.work.task);
   }
 
+  /** Returns the assignment and latest status of every task that has not ended. */
+  listLive(): readonly Pick<TaskController, "work" | "status">[] {
+    return [...this.#running.values()]
+      .map(({ controller }) => controller)
+      .filter(({ status }) => !isTerminalTaskState(status.state));
+  }
+
   /** Returns a task's assignment and its latest status, which the servers may not have yet. */
   find(taskId: string): Pick<TaskController, "work" | "status"> | undefined {
     return this.#running.get(taskId)?.controller;

@@ -1,3 +1,4 @@
+import type { MetricLabels } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model/index.ts";
@@ -14,7 +15,12 @@ export function withAclEnforcement(
   return {
     get metrics() {
       requireAgentAccess("read");
-      return agent.metrics;
+      const isVisible = ({ service }: MetricLabels): boolean =>
+        service === undefined ||
+        authorizer.allowsGlobal("operator", "read") ||
+        authorizer.allows("service", service, "read");
+      const { metrics } = agent;
+      return { report: () => metrics.report(), prometheus: () => metrics.prometheus(isVisible) };
     },
     get profiler() {
       requirePermission(authorizer, authorizer.allowsGlobal("operator", "read"));

@@ -134,6 +134,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
         else traffic.setLocalTasks(response.value.tasks);
         if (ending) return rejectOnAbort(signal);
         const value = await socket.redirect(response.value);
+        if ((value.delta ?? value).tasks.length > 0) agent.usage?.notifyTasksAssigned();
         return ending ? rejectOnAbort(signal) : { ...response, value };
       },
       // Report the agent's name as the host name. It differs from the machine's if several agents
@@ -170,6 +171,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
+  if (agent.usage !== undefined) scope.use(agent.usage.track(runner.measured));
   const logSender = new LogSender({
     nodeId,
     backend,

@@ -4,6 +4,7 @@ import {
   ReadCache,
   RemoteExec,
 } from "../../agent/discovery/index.ts";
+import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { Watches } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttp } from "../../api/consul/index.ts";
 import type { DnsServer, LocalReads } from "../../api/dns/index.ts";
@@ -21,6 +22,7 @@ import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import type { HostAccess, NodeOptions, RunningClient, RunningNode } from "./options.ts";
 import { CatalogRemovalNotifier } from "./removal-notifier.ts";
+import { startUsageMonitor } from "./usage.ts";
 import { startWatches } from "./watches.ts";
 
 /**
@@ -28,6 +30,7 @@ import { startWatches } from "./watches.ts";
  */
 export interface AgentComponents {
   readonly local: LocalAgent;
+  readonly usage: UsageMonitor | undefined;
   readonly http: HttpServer | undefined;
   readonly access: HostAccess | undefined;
   /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
@@ -72,6 +75,7 @@ export async function startAgentComponents(
       );
   }
   startOptionalTasks(agent, options, scope);
+  const usage = startUsageMonitor(agent, options, scope);
   const { clock, random, log } = platform;
   const acl = config.access.enabled
     ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs }
@@ -101,7 +105,7 @@ export async function startAgentComponents(
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
   if (config.http.listen.length === 0 && secure === undefined)
-    return { local, access: backends.access, http: undefined, dns, watches: undefined };
+    return { local, usage, access: backends.access, http: undefined, dns, watches: undefined };
   const cache = config.http.useCache ? readCache : undefined;
   const httpBackend = new ApiMetricsBackend(
     new CatalogRemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
@@ -122,6 +126,7 @@ export async function startAgentComponents(
   );
   return {
     local,
+    usage,
     access: backends.access,
     http,
     dns,

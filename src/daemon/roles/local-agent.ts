@@ -42,22 +42,34 @@ export async function startLocalAgent(
       members: () => pools?.lan.members().length ?? 1,
     }),
   );
-  if ("raft" in agent)
-    scope.use(agent.raft.onLeadership(({ leader }) => leader !== undefined && local.serverUp()));
-  if (pools !== undefined) {
+  onServerUp(agent, scope, () => local.serverUp());
+  if (pools !== undefined)
     scope.use(
-      pools.lan.onMember((event) => {
-        if (isServerUpEvent(event, config.datacenter)) local.serverUp();
-      }),
+      pools.lan.onEvent((event) => CatalogRemovalNotifier.receive(event, config.nodeName, local)),
     );
-    scope.use(
-      pools.lan.onEvent((event) => {
-        if (event.name === NEW_LEADER_EVENT) local.serverUp();
-        CatalogRemovalNotifier.receive(event, config.nodeName, local);
-      }),
-    );
-  }
   return local;
+}
+
+/** Calls `listener` whenever a server joins or a leader is elected, until the scope closes. */
+export function onServerUp(
+  agent: RunningNode | RunningClient,
+  scope: Scope,
+  listener: () => void,
+): void {
+  if ("raft" in agent)
+    scope.use(agent.raft.onLeadership(({ leader }) => leader !== undefined && listener()));
+  const lan = agent.pools?.lan;
+  if (lan === undefined) return;
+  scope.use(
+    lan.onMember((event) => {
+      if (isServerUpEvent(event, agent.datacenter)) listener();
+    }),
+  );
+  scope.use(
+    lan.onEvent(({ name }) => {
+      if (name === NEW_LEADER_EVENT) listener();
+    }),
+  );
 }
 
 function isServerUpEvent({ change, member }: MemberEvent, datacenter: string): boolean {

@@ -1,4 +1,5 @@
 import type { LocalAgent } from "../../agent/discovery/index.ts";
+import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { CallerPolicy } from "../../api/callers/index.ts";
 import type { HttpServer, SwarmMember } from "../../api/consul/index.ts";
 import type { Gossip } from "../../cluster/gossip/index.ts";
@@ -15,6 +16,7 @@ import type {
   Processes,
   Profiler,
   Signals,
+  UsageMeter,
   WebClient,
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
@@ -38,6 +40,7 @@ export interface NodePlatform extends Platform {
   readonly grpc?: GrpcClient;
   readonly processes?: Processes;
   readonly machine?: Machine;
+  readonly usageMeter?: UsageMeter;
   readonly profiler?: Profiler;
   readonly setLogLevel?: (level: LogLevel) => void;
   readonly setMetricRules?: (rules: MetricRules) => void;
@@ -175,6 +178,8 @@ export interface RunningAgent extends AsyncDisposable {
   readonly pools: GossipPools | undefined;
   /** The local services and checks; `undefined` until they have started. */
   readonly local: LocalAgent | undefined;
+  /** `undefined` until the agent has started, and on a platform without a meter. */
+  readonly usage: UsageMonitor | undefined;
   /** The bound HTTP addresses; empty if HTTP is disabled. */
   readonly httpAddresses: readonly string[];
   readonly http: HttpServer | undefined;

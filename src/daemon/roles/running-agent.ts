@@ -85,6 +85,9 @@ export function createAgentHandle(
     get local() {
       return components?.local;
     },
+    get usage() {
+      return components?.usage;
+    },
     get access() {
       return components?.access;
     },

@@ -250,7 +250,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
  * the limit, even after changing its title, environment or session. Any user can read the limit, so
  * neither root nor a cgroup is required.
  */
-function computeTaskMark(directory: string): string {
+export function computeTaskMark(directory: string): string {
   if (process.platform !== "linux") return "";
   return String(
     2 ** 52 + createHash("sha256").update(resolve(directory)).digest().readUIntBE(0, 6),

@@ -250,6 +250,13 @@ export interface Histogram {
 
 export type MetricLabels = Readonly<Record<string, string>>;
 
+export interface GaugeReading {
+  readonly name: string;
+  readonly help: string;
+  readonly labels: MetricLabels;
+  readonly value: number;
+}
+
 /**
  * Registers metrics under Consul's dotted telemetry names, such as `raft.commitTime`. A series
  * exists as soon as it is registered.
@@ -260,6 +267,11 @@ export interface Metrics {
   histogram(name: string, help: string, labels?: MetricLabels): Histogram;
   /** Calls `refresh` before the metrics are read, until the result is disposed of. */
   beforeReading?(refresh: () => void): Disposable;
+  /**
+   * Adds the gauges that `list` returns to every Prometheus scrape, until the result is disposed of.
+   * Use it for series that come and go.
+   */
+  collect?(list: () => readonly GaugeReading[]): Disposable;
 }
 
 /**
@@ -300,8 +312,10 @@ export interface MetricsView {
    * Returns the last complete ten-second interval, or the current one during the first ten seconds.
    */
   report(): MetricsReport;
-  /** Returns all series in the Prometheus text format. */
-  prometheus(): Promise<{ readonly contentType: string; readonly text: string }>;
+  /** Returns all series in the Prometheus text format. `isVisible` filters the collected gauges. */
+  prometheus(
+    isVisible?: (labels: MetricLabels) => boolean,
+  ): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
 /** Reports event-loop stalls. */

@@ -4,6 +4,7 @@ import type {
   Clock,
   Counter,
   Gauge,
+  GaugeReading,
   Histogram,
   MetricLabels,
   Metrics,
@@ -39,6 +40,7 @@ export class RealMetrics implements Metrics, MetricsView {
   readonly #families = new Map<string, MetricFamily>();
   readonly #series = new Map<string, Series>();
   readonly #beforeReading = new Set<() => void>();
+  readonly #collectors = new Set<() => readonly GaugeReading[]>();
   readonly #sinkHolder: SampleSink = { sink: undefined };
   #filter = new MetricFilter({ passByDefault: true, rules: [] });
   #interval: number;
@@ -83,6 +85,11 @@ export class RealMetrics implements Metrics, MetricsView {
   beforeReading(refresh: () => void): Disposable {
     this.#beforeReading.add(refresh);
     return { [Symbol.dispose]: () => void this.#beforeReading.delete(refresh) };
+  }
+
+  collect(list: () => readonly GaugeReading[]): Disposable {
+    this.#collectors.add(list);
+    return { [Symbol.dispose]: () => void this.#collectors.delete(list) };
   }
 
   /** Forwards all future values to an external sink. */
@@ -164,11 +171,23 @@ export class RealMetrics implements Metrics, MetricsView {
     };
   }
 
-  async prometheus(): Promise<{ readonly contentType: string; readonly text: string }> {
+  async prometheus(
+    isVisible: (labels: MetricLabels) => boolean = () => true,
+  ): Promise<{ readonly contentType: string; readonly text: string }> {
     // Load the library only on the first scrape.
     const { formatPrometheusText: prometheusText } = await import("./prometheus.ts");
     this.refresh();
-    return prometheusText(this.#families.values());
+    return prometheusText([...this.#families.values(), ...this.#collectFamilies(isVisible)]);
+  }
+
+  /** Registers the collected gauges in a registry that lasts for one scrape. */
+  #collectFamilies(isVisible: (labels: MetricLabels) => boolean): Iterable<MetricFamily> {
+    const scrape = new RealMetrics(this.#options);
+    scrape.filter(this.#filter);
+    for (const list of this.#collectors)
+      for (const { name, help, labels, value } of list())
+        if (isVisible(labels)) scrape.gauge(name, help, labels).set(value);
+    return scrape.#families.values();
   }
 
   /** Returns the series with this name and labels, creating it if necessary. */

@@ -39,6 +39,8 @@ import { RealProfiler } from "./profiler.ts";
 import { SystemRandom } from "./random.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
+import type { UsageMeter } from "./usage/interfaces.ts";
+import { createUsageMeter } from "./usage/meter.ts";
 import { RealWebClient } from "./web-client.ts";
 
 const STOP_SIGNALS: readonly StopSignal[] = ["SIGINT", "SIGTERM", "SIGHUP"];
@@ -95,6 +97,7 @@ export interface RealPlatform extends Platform {
   readonly web: WebClient;
   readonly grpc: GrpcClient;
   readonly machine: Machine;
+  readonly usageMeter: UsageMeter;
   readonly profiler: Profiler;
   /** Changes the minimum level passed to `log.write`, when `log_level` is reloaded. */
   setLogLevel(level: LogLevel): void;
@@ -167,6 +170,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     web: new RealWebClient(),
     grpc: lazyGrpcClient,
     machine: new RealMachine(),
+    usageMeter: createUsageMeter(),
     profiler: new RealProfiler(),
     setLogLevel(level) {
       printing[Symbol.dispose]();

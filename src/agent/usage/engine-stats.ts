@@ -1,0 +1,32 @@
+import type { Engine } from "../../lib/docker-client/index.ts";
+import { getWorkingSet, type UsageCounters } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { ENGINE_STATS_TIMEOUT_MS } from "./limits.ts";
+
+/** Queries a container's counters from the engine. Returns `undefined` if it cannot provide them. */
+export async function fetchEngineCounters(
+  engine: Pick<Engine, "object">,
+  id: string,
+): Promise<UsageCounters | undefined> {
+  const path = `/containers/${id}/stats?stream=false&one-shot=true`;
+  const stats = await engine
+    .object({ method: "GET", path, timeoutMs: ENGINE_STATS_TIMEOUT_MS })
+    .catch((error: unknown) => void crashOnBug(error));
+  const cpuNs = getNumber(stats, "cpu_stats", "cpu_usage", "total_usage");
+  const usageBytes = getNumber(stats, "memory_stats", "usage");
+  // The engine reports a stopped container with a CPU time of 0 and no memory usage.
+  if (cpuNs === undefined || usageBytes === undefined) return undefined;
+  const inactiveBytes =
+    getNumber(stats, "memory_stats", "stats", "total_inactive_file") ??
+    getNumber(stats, "memory_stats", "stats", "inactive_file");
+  return { cpuSeconds: cpuNs / 1e9, memoryBytes: getWorkingSet(usageBytes, inactiveBytes ?? 0) };
+}
+
+function getNumber(root: JsonValue | undefined, ...path: readonly string[]): number | undefined {
+  const value = path.reduce(
+    (parent, key) => (isJsonObject(parent) ? parent[key] : undefined),
+    root,
+  );
+  return typeof value === "number" || typeof value === "bigint" ? Number(value) : undefined;
+}

@@ -1,0 +1,2 @@
+export type { LocalTasks, MeasuredTask, UsageTarget } from "./interfaces.ts";
+export { UsageMonitor } from "./monitor.ts";

@@ -1,0 +1,21 @@
+import type { Engine } from "../../lib/docker-client/index.ts";
+import type { TaskRow } from "../../model/index.ts";
+
+/** Where to read the usage of one running container of a task. */
+export type UsageTarget = { readonly name: string } & (
+  | { readonly kind: "container"; readonly id: string; readonly pid: number }
+  | { readonly kind: "process"; readonly directory: string }
+);
+
+export interface MeasuredTask {
+  readonly task: TaskRow;
+  /** Empty while the task is starting. */
+  readonly targets: readonly UsageTarget[];
+}
+
+/** The tasks on this node. The task runner implements it. */
+export interface LocalTasks {
+  readonly engine: Pick<Engine, "object"> | undefined;
+  /** Lists the tasks that have not ended. */
+  list(): readonly MeasuredTask[];
+}

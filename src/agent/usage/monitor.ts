@@ -1,0 +1,129 @@
+import {
+  type Clock,
+  type GaugeReading,
+  type HostCounters,
+  type Random,
+  RecurringTask,
+  type UsageMeter,
+} from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import {
+  IDLE_USAGE_INTERVAL_MS,
+  NodeUsageLog,
+  STALE_AFTER_INTERVALS,
+  USAGE_INTERVAL_MS,
+} from "../../model/index.ts";
+import { toUsageGauges } from "./gauges.ts";
+import type { LocalTasks } from "./interfaces.ts";
+import { NEW_LEADER_SPREAD_MS_PER_MEMBER, PROMPT_SAMPLE_DELAY_MS } from "./limits.ts";
+import { computeNodeMetrics } from "./rates.ts";
+import { UsageReporter, type UsageReporterOptions } from "./reporter.ts";
+import { TaskSampler } from "./task-sampler.ts";
+
+export interface UsageMonitorOptions extends UsageReporterOptions {
+  readonly meter: UsageMeter;
+  /** The directory whose file system is measured. */
+  readonly directory: string;
+  readonly clock: Clock;
+  readonly random: Pick<Random, "int">;
+  /** Returns the number of agents in the cluster. */
+  readonly members: () => number;
+}
+
+/** Samples this node and its tasks, retains an hour of history, and reports it to the leader. */
+export class UsageMonitor implements Disposable {
+  readonly #options: UsageMonitorOptions;
+  readonly #log = new NodeUsageLog();
+  readonly #reporter: UsageReporter;
+  readonly #sampler: TaskSampler;
+  readonly #loop: RecurringTask;
+  #tasks: LocalTasks | undefined;
+  #previous: { readonly at: number; readonly host: HostCounters } | undefined;
+  /** When the next sample is due. */
+  #dueAt = 0;
+
+  constructor(options: UsageMonitorOptions) {
+    const { clock, logger, meter } = options;
+    this.#options = options;
+    this.#reporter = new UsageReporter(options, this.#log);
+    this.#sampler = new TaskSampler(meter, clock);
+    this.#loop = new RecurringTask({
+      clock,
+      run: () => this.#sample(),
+      pauseMs: () => Math.max(PROMPT_SAMPLE_DELAY_MS, this.#dueAt - clock.now()),
+      failed: (error) =>
+        logger.warn("Failed to sample resource usage", { error: getErrorMessage(error) }),
+    });
+    this.#loop.next(0);
+  }
+
+  /** Includes tasks in the samples until the result is disposed of. */
+  track(tasks: LocalTasks): Disposable {
+    this.#tasks = tasks;
+    return {
+      [Symbol.dispose]: () => {
+        if (this.#tasks === tasks) this.#tasks = undefined;
+      },
+    };
+  }
+
+  /** Ends the long wait of an idle node, because it has been assigned a task. */
+  notifyTasksAssigned(): void {
+    this.#hasten(PROMPT_SAMPLE_DELAY_MS);
+  }
+
+  /** Ends the long wait of an idle node, because the leader may have no data from it. */
+  notifyLeaderChanged(): void {
+    const { random, members } = this.#options;
+    const spreadMs = random.int(1 + members() * NEW_LEADER_SPREAD_MS_PER_MEMBER);
+    this.#hasten(PROMPT_SAMPLE_DELAY_MS + spreadMs);
+  }
+
+  /** Returns the latest sample as gauges, or none if it is stale. */
+  listGauges(): readonly GaugeReading[] {
+    const { node, clock } = this.#options;
+    const { latest } = this.#log;
+    if (latest === undefined) return [];
+    const isStale = clock.now() - latest.at > STALE_AFTER_INTERVALS * latest.sample.intervalMs;
+    return isStale ? [] : toUsageGauges(node, latest.sample, this.#tasks?.list() ?? []);
+  }
+
+  [Symbol.dispose](): void {
+    this.#loop[Symbol.dispose]();
+  }
+
+  #hasten(delayMs: number): void {
+    const now = this.#options.clock.now();
+    if (this.#dueAt - now <= Math.max(delayMs, USAGE_INTERVAL_MS)) return;
+    this.#dueAt = now + delayMs;
+    this.#loop.next(delayMs);
+  }
+
+  async #sample(): Promise<void> {
+    const { meter, directory, clock } = this.#options;
+    const measured = this.#tasks?.list() ?? [];
+    const intervalMs = measured.length === 0 ? IDLE_USAGE_INTERVAL_MS : USAGE_INTERVAL_MS;
+    const previous = this.#previous;
+    this.#dueAt = clock.now() + (previous === undefined ? PROMPT_SAMPLE_DELAY_MS : intervalMs);
+    const host = await meter.readHost(directory);
+    const at = clock.now();
+    this.#previous = { at, host };
+    const tasks = await this.#sampler.sample(measured, this.#tasks?.engine);
+    if (previous === undefined) return;
+    const sample = {
+      windowMs: Math.round(at - previous.at),
+      intervalMs,
+      capacity: {
+        cpuCores: host.cores,
+        memoryBytes: host.totalMemoryBytes,
+        diskBytes: host.disk?.totalBytes,
+      },
+      metrics: computeNodeMetrics(previous.host, host, at - previous.at),
+      tasks,
+    };
+    this.#log.record(clock.now(), sample);
+    this.#log.prune(clock.now());
+    // Do not wait for the leader, so that the history has no gap during an election.
+    void this.#reporter.send(sample);
+  }
+}

@@ -1,0 +1,60 @@
+import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { Backend, NodeSample, NodeUsageLog } from "../../model/index.ts";
+import { BACKFILL_BATCH_TASKS } from "./limits.ts";
+
+export interface UsageReporterOptions {
+  readonly agentId: string;
+  readonly node: string;
+  /** Must use the agent's own token. */
+  readonly backend: Pick<Backend, "call">;
+  readonly clock: Pick<Clock, "now">;
+  readonly logger: Logger;
+}
+
+const WRITE = { datacenter: "", token: "" } as const;
+
+/** Sends samples to the leader, one call at a time, and the history whenever the leader lacks it. */
+export class UsageReporter {
+  readonly #options: UsageReporterOptions;
+  readonly #log: NodeUsageLog;
+  #isSending = false;
+  #leaderHasGap = false;
+
+  constructor(options: UsageReporterOptions, log: NodeUsageLog) {
+    this.#options = options;
+    this.#log = log;
+  }
+
+  /** Sends a sample, unless a call is in progress. A later backfill delivers lost samples. */
+  async send(sample: NodeSample): Promise<void> {
+    if (this.#isSending) {
+      this.#leaderHasGap = true;
+      return;
+    }
+    const { agentId, node, backend, logger } = this.#options;
+    this.#isSending = true;
+    try {
+      const result = await backend.call("Usage.Report", { agentId, node, sample, options: WRITE });
+      if (result.needsHistory || this.#leaderHasGap) await this.#backfill();
+    } catch (error) {
+      crashOnBug(error);
+      this.#leaderHasGap = true;
+      // This is expected during an election, and while the leader runs an older version.
+      logger.debug("Failed to report resource usage", { error: getErrorMessage(error) });
+    } finally {
+      this.#isSending = false;
+    }
+  }
+
+  async #backfill(): Promise<void> {
+    const { agentId, node, backend, clock } = this.#options;
+    this.#leaderHasGap = false;
+    const tasks = [...this.#log.tasks.values()];
+    do {
+      const backfill = this.#log.encode(clock.now(), tasks.splice(0, BACKFILL_BATCH_TASKS));
+      await backend.call("Usage.Backfill", { agentId, node, backfill, options: WRITE });
+    } while (tasks.length > 0);
+  }
+}

@@ -1,0 +1,98 @@
+import type { Clock, UsageCounters, UsageMeter } from "../../lib/platform/index.ts";
+import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
+import { type ContainerUsage, getTaskDisplayName, type TaskSample } from "../../model/index.ts";
+import { fetchEngineCounters } from "./engine-stats.ts";
+import type { LocalTasks, MeasuredTask, UsageTarget } from "./interfaces.ts";
+import { CONTAINER_READ_BATCH, ENGINE_STATS_CONCURRENCY } from "./limits.ts";
+import { computeRate, roundCores } from "./rates.ts";
+
+interface Reading extends UsageCounters {
+  readonly at: number;
+}
+
+/** Readings by container ID or process directory. Both change when a container is replaced. */
+type Readings = ReadonlyMap<string, Reading>;
+
+/** Turns the counters of containers and processes into samples. */
+export class TaskSampler {
+  readonly #meter: UsageMeter;
+  readonly #clock: Pick<Clock, "now" | "soon">;
+  #previous: Readings = new Map();
+
+  constructor(meter: UsageMeter, clock: Pick<Clock, "now" | "soon">) {
+    this.#meter = meter;
+    this.#clock = clock;
+  }
+
+  /** Returns a sample for each task whose running containers were all read by the last call too. */
+  async sample(
+    tasks: readonly MeasuredTask[],
+    engine: LocalTasks["engine"],
+  ): Promise<readonly TaskSample[]> {
+    const targets = tasks.flatMap((task) => task.targets);
+    const before = this.#previous;
+    const after = new Map([
+      ...(await this.#readProcesses(targets)),
+      ...(await this.#readContainers(targets, engine)),
+    ]);
+    this.#previous = after;
+    return tasks.flatMap((task) => buildSample(task, before, after) ?? []);
+  }
+
+  async #readProcesses(targets: readonly UsageTarget[]): Promise<Readings> {
+    const directories = targets.filter((target) => target.kind === "process").map(getKey);
+    const trees = await this.#meter.readProcessTrees(directories);
+    return new Map([...trees].map(([key, counters]) => [key, this.#addTime(counters)]));
+  }
+
+  async #readContainers(
+    targets: readonly UsageTarget[],
+    engine: LocalTasks["engine"],
+  ): Promise<Readings> {
+    const readings = new Map<string, Reading>();
+    const hidden: string[] = [];
+    const containers = targets.filter((target) => target.kind === "container");
+    for (const [index, { id, pid }] of containers.entries()) {
+      const counters = this.#meter.readContainer(id, pid);
+      if (counters === undefined) hidden.push(id);
+      else readings.set(id, this.#addTime(counters));
+      if ((index + 1) % CONTAINER_READ_BATCH === 0)
+        await new Promise<void>((resume) => this.#clock.soon(resume));
+    }
+    if (engine === undefined) return readings;
+    await mapConcurrently(hidden, ENGINE_STATS_CONCURRENCY, async (id) => {
+      const counters = await fetchEngineCounters(engine, id);
+      if (counters !== undefined) readings.set(id, this.#addTime(counters));
+    });
+    return readings;
+  }
+
+  #addTime(counters: UsageCounters): Reading {
+    return { ...counters, at: this.#clock.now() };
+  }
+}
+
+function buildSample(
+  { task, targets }: MeasuredTask,
+  before: Readings,
+  after: Readings,
+): TaskSample | undefined {
+  const containers: ContainerUsage[] = [];
+  let windowMs = 0;
+  for (const target of targets) {
+    const [first, second] = [before.get(getKey(target)), after.get(getKey(target))];
+    if (first === undefined || second === undefined) return undefined;
+    windowMs = second.at - first.at;
+    const cores = computeRate(first.cpuSeconds, second.cpuSeconds, windowMs);
+    if (cores === undefined) return undefined;
+    const { memoryBytes } = second;
+    containers.push({ name: target.name, cpuCores: roundCores(cores), memoryBytes });
+  }
+  if (containers.length === 0) return undefined;
+  const identity = { id: task.id, serviceId: task.serviceId, name: getTaskDisplayName(task) };
+  return { ...identity, windowMs: Math.round(windowMs), containers };
+}
+
+function getKey(target: UsageTarget): string {
+  return target.kind === "container" ? target.id : target.directory;
+}

@@ -1,0 +1,15 @@
+import { CgroupReader } from "./cgroup.ts";
+import { readHostCounters } from "./host.ts";
+import type { UsageMeter } from "./interfaces.ts";
+import { ProcessTreeReader } from "./process-trees.ts";
+
+/** Creates a meter that reads /proc and /sys. Tests pass the directory of a fixture as `root`. */
+export function createUsageMeter(root = ""): UsageMeter {
+  const cgroups = new CgroupReader(root);
+  const trees = new ProcessTreeReader(root, cgroups);
+  return {
+    readHost: (directory) => readHostCounters(root, directory),
+    readContainer: (id, pid) => cgroups.readContainer(id, pid),
+    readProcessTrees: (directories) => trees.read(directories),
+  };
+}

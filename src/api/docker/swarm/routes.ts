@@ -7,6 +7,7 @@ import { inspectNetwork, listNetworks } from "./networks/read.ts";
 import { createNetwork, pruneNetworks, removeNetwork } from "./networks/write.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, startRebalance } from "./rebalance.ts";
+import { getServiceDetails } from "./services/details.ts";
 import { inspectService, listServices, listVersions } from "./services/read.ts";
 import {
   createService,
@@ -40,6 +41,7 @@ export const READ_ROUTES: Readonly<Record<string, ReadHandler>> = {
   "GET /networks": listNetworks,
   "GET /networks/*": inspectNetwork,
   "GET /services/*/versions": listVersions,
+  "GET /services/*/details": getServiceDetails,
   "GET /swarm/why": handleExplainRequest,
   "GET /swarm/rebalance": previewRebalance,
 };

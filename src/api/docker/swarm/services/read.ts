@@ -19,7 +19,7 @@ export const listServices: ReadHandler = (call) => {
       matchesPrefixFilter(filters, "name", spec.Name) &&
       matchesPrefixFilter(filters, "id", id) &&
       hasLabels(filters, "label", spec.Labels) &&
-      matchesFilter(filters, "mode", modeName(spec)) &&
+      matchesFilter(filters, "mode", getModeName(spec)) &&
       matchesFilter(filters, "runtime", "container"),
   );
   return buildResponse(
@@ -53,12 +53,12 @@ const MODES = {
   GlobalJob: "global-job",
 } as const;
 
-function modeName({ Mode }: ServiceSpec): string {
+export function getModeName({ Mode }: ServiceSpec): string {
   return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
 }
 
 /** Returns the running, desired and completed task counts that `docker service ls` shows. */
-function getServiceStatus(
+export function getServiceStatus(
   { view, taskCounts }: ReadContext,
   service: ServiceRow,
 ): Readonly<Record<string, number>> {

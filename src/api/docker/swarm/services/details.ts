@@ -1,0 +1,176 @@
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import {
+  ENDPOINT_DOMAIN,
+  listContainers,
+  listLabelRoutes,
+  type Mount,
+  type ServiceEndpointSpec,
+  type ServiceRow,
+  type ServiceSpec,
+} from "../../../../model/index.ts";
+import { findService, listRows } from "../../../../orchestrator/index.ts";
+import type { SwarmView } from "../../../../server/state/index.ts";
+import { buildResponse, type ReadHandler } from "../call.ts";
+import { getServiceStatus, getModeName } from "./read.ts";
+
+const STACK_LABEL = "com.docker.stack.namespace";
+/** Maximum number of nodes listed for one volume. */
+const MAX_VOLUME_NODES = 10;
+
+/** One way to reach a service. `Target` is the task's port that receives the traffic. */
+interface ServiceRoute {
+  readonly Kind: "http" | "port" | "host-port" | "dns";
+  readonly Address: string;
+  readonly Target: string;
+}
+
+/**
+ * Handles `GET /services/{id}/details`, a Kvorum extension that describes a service in the same
+ * form for every front end, including the parts that Docker's JSON has no fields for.
+ */
+export const getServiceDetails: ReadHandler = (call) => {
+  const { view } = call;
+  const service = findService(view, call.id);
+  const { spec, updateStatus } = service;
+  const { ContainerSpec: main, Resources: resources } = spec.TaskTemplate;
+  return buildResponse(200, {
+    ID: service.id,
+    Name: spec.Name,
+    Mode: getModeName(spec),
+    Owner: describeOwner(spec),
+    Image: getImage(spec),
+    Command: [...(main?.Command ?? []), ...(main?.Args ?? [])],
+    ...getServiceStatus(call, service),
+    Reservations: resources?.Reservations ?? {},
+    Limits: main?.Limits ?? resources?.Limits ?? {},
+    Update: updateStatus ? { State: updateStatus.state, Message: updateStatus.message } : null,
+    Routes: listRoutes(view, service),
+    Volumes: listVolumes(view, service),
+    Versions: listVersions(service),
+  });
+};
+
+function describeOwner({ Owner: owner, Namespace = "", Labels }: ServiceSpec): object {
+  if (owner !== undefined)
+    return { FrontEnd: owner.FrontEnd, Kind: owner.Kind, Name: owner.Name, Namespace };
+  const stack = Labels[STACK_LABEL] ?? "";
+  return { FrontEnd: "docker", Kind: stack === "" ? "" : "stack", Name: stack, Namespace };
+}
+
+function getImage({ TaskTemplate }: ServiceSpec): string {
+  return TaskTemplate.ContainerSpec?.Image?.replace(/(?<=:[^/]+)@sha256:\w+$/, "") ?? "";
+}
+
+function listRoutes(view: SwarmView, { spec, endpoint }: ServiceRow): readonly ServiceRoute[] {
+  const labeled = listLabelRoutes(spec.Labels).map(({ host, path, port }) =>
+    toHttpRoute(host, path, port),
+  );
+  const published = endpoint.ports.map(
+    ({ PublishMode, PublishedPort, TargetPort, Protocol = "tcp" }): ServiceRoute => ({
+      Kind: PublishMode === "host" ? "host-port" : "port",
+      Address: `${PublishedPort || "*"}/${Protocol}`,
+      Target: String(TargetPort ?? ""),
+    }),
+  );
+  const selecting = listRows(view.endpoints).filter((row) => selectsService(row.spec, spec));
+  return [...labeled, ...published, ...selecting.flatMap((row) => listEndpointRoutes(view, row.spec))];
+}
+
+function toHttpRoute(host: string, path: string, target: number | string): ServiceRoute {
+  return { Kind: "http", Address: `${host || "*"}${path}`, Target: String(target) };
+}
+
+function selectsService(
+  { Selector, Namespace }: ServiceEndpointSpec,
+  { TaskTemplate: task }: ServiceSpec,
+): boolean {
+  return (
+    Selector !== undefined &&
+    task.Namespace === Namespace &&
+    Object.entries(Selector).every(([key, value]) => task.Labels?.[key] === value)
+  );
+}
+
+/** Lists an endpoint's DNS name, its published ports and the ingress rules that lead to it. */
+function listEndpointRoutes(view: SwarmView, spec: ServiceEndpointSpec): readonly ServiceRoute[] {
+  const rules = listRows(view.routes)
+    .flatMap((route) => route.spec.Rules)
+    .filter(({ Backend }) => Backend.Kind === "endpoint" && Backend.Name === spec.Name);
+  return spec.Ports.flatMap(({ Name, Port, TargetPort, Protocol, Published = [] }) => {
+    const Target = String(TargetPort);
+    return [
+      ...rules
+        .filter(({ Backend }) => Backend.Port === Port || Backend.Port === Name)
+        .map(({ Host, Path }) => toHttpRoute(Host, Path, TargetPort)),
+      ...Published.map(
+        (port): ServiceRoute => ({ Kind: "port", Address: `${port}/${Protocol}`, Target }),
+      ),
+      { Kind: "dns", Address: `${spec.Name}.svc.${ENDPOINT_DOMAIN}:${Port}`, Target },
+    ];
+  });
+}
+
+function listVolumes(view: SwarmView, service: ServiceRow): readonly object[] {
+  return listContainers(service.spec.TaskTemplate)
+    .flatMap(({ Mounts = [] }) => Mounts)
+    .map((mount) => {
+      const { type, source, nodes = [] } = resolveMount(view, service, mount);
+      return {
+        Type: type,
+        Source: source,
+        Target: mount.Target ?? "",
+        ReadOnly: mount.ReadOnly === true,
+        Nodes: [...new Set(nodes)].sort().slice(0, MAX_VOLUME_NODES),
+      };
+    });
+}
+
+/** Returns what a mount refers to and, for a local volume, the nodes that hold its data. */
+function resolveMount(
+  view: SwarmView,
+  { id, spec, volumeBindings = {} }: ServiceRow,
+  { Type: type = "bind", Source: source = "" }: Mount,
+): { readonly type: string; readonly source: string; readonly nodes?: readonly string[] } {
+  if (type === "volume") {
+    const bound = Object.values(volumeBindings).filter(({ nodeId }) => nodeId !== "");
+    return { type, source, nodes: bound.map(({ hostname }) => hostname) };
+  }
+  if (type !== "task") return { type, source };
+  const volume = spec.TaskTemplate.Volumes?.find(({ Name }) => Name === source);
+  if (volume?.Persistent === undefined) return { type: volume?.Files ? "files" : "scratch", source };
+  const nodes = view
+    .tasksOfService(id)
+    .flatMap(({ volumes = [] }) => volumes.filter(({ name }) => name === source))
+    .flatMap(({ volumeId }) => view.volumes.get(volumeId)?.binding?.hostname ?? []);
+  const { Name, PerSlot } = volume.Persistent;
+  return { type: "volume", source: PerSlot === true ? `${Name}-*` : Name, nodes };
+}
+
+/** Lists the current and previous versions, newest first. The current one has no `ReplacedAt`. */
+function listVersions({ spec, specIndex, versions }: ServiceRow): readonly object[] {
+  const all = [{ number: specIndex, spec, at: null, unhealthy: false }, ...versions];
+  return all.map((version, position) => {
+    const earlier = all[position + 1];
+    return {
+      Number: version.number,
+      Image: getImage(version.spec),
+      ReplacedAt: version.at,
+      Unhealthy: version.unhealthy === true,
+      Changes: earlier === undefined ? [] : listChangedFields(earlier.spec, version.spec),
+    };
+  });
+}
+
+/** Returns the names of the fields that differ. Scaling is not a change of version. */
+function listChangedFields(before: ServiceSpec, after: ServiceSpec): readonly string[] {
+  const [old, current] = [flattenSpec(before), flattenSpec(after)];
+  return Object.keys({ ...old, ...current }).filter((name) => !deepEqual(old[name], current[name]));
+}
+
+function flattenSpec(spec: ServiceSpec): Readonly<Record<string, unknown>> {
+  const { Mode: _mode, TaskTemplate, ...service } = spec;
+  const { ContainerSpec, ...task } = TaskTemplate;
+  // Each of the three levels has its own labels.
+  const Labels = [service.Labels, task.Labels, ContainerSpec?.Labels];
+  return { ...service, ...task, ...ContainerSpec, Labels };
+}

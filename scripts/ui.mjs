@@ -1,13 +1,13 @@
-// Builds the web UI into dist/ui as one script and one stylesheet with content-hashed names. Fails
-// if they exceed the size budget.
+// Builds the web UI into dist/ui as a script, a stylesheet and chunks that load on demand, all with
+// content-hashed names. Fails if they exceed the size budget.
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { putFile } from "./put-file.mjs";
 
-/** Maximum compressed size in bytes, so that the UI loads quickly on slow connections. */
-const BUDGET = 60_000;
+/** Maximum compressed size of all files in bytes, so that the UI loads on slow connections. */
+const BUDGET = 100_000;
 
 export async function buildUi(root) {
   const { outputFiles, metafile } = await build({
@@ -15,7 +15,9 @@ export async function buildUi(root) {
     entryPoints: ["src/ui/main.tsx", "src/ui/main.css"],
     outdir: "dist/ui",
     entryNames: "[name]-[hash]",
+    chunkNames: "chunk-[hash]",
     bundle: true,
+    splitting: true,
     minify: true,
     format: "esm",
     target: "es2023",

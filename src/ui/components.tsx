@@ -19,20 +19,22 @@ export const STATUS_MESSAGE_KEYS = {
 } as const satisfies Record<HealthStatus, MessageKey>;
 
 /**
- * Shows a status as a symbol and a label, so that it does not rely on color alone. `word` overrides
- * the default label.
+ * Shows a status as a symbol and a label, so that it does not rely on color alone. `word` and
+ * `sign` override the defaults.
  */
 export function StatusBadge({
   status,
   word = t(STATUS_MESSAGE_KEYS[status]),
+  sign = STATUS_SYMBOLS[status],
 }: {
   readonly status: HealthStatus;
   readonly word?: string | undefined;
+  readonly sign?: string;
 }) {
   return (
     <span class={`state ${status}`}>
       <span class="sign" aria-hidden="true">
-        {STATUS_SYMBOLS[status]}
+        {sign}
       </span>
       {word}
     </span>
@@ -81,6 +83,60 @@ export function PageTitle({
     <h1 tabIndex={-1}>
       {children} {count === undefined ? null : <small>{formatNumber(count)}</small>}
     </h1>
+  );
+}
+
+/** A part of a page with a heading and optional controls next to it. */
+export function Section({
+  title,
+  count,
+  controls,
+  children,
+}: {
+  readonly title: string;
+  readonly count?: number | undefined;
+  readonly controls?: ComponentChildren;
+  readonly children: ComponentChildren;
+}) {
+  return (
+    <section>
+      <div class="section-head">
+        <h2>
+          {title} {count === undefined ? null : <small>{formatNumber(count)}</small>}
+        </h2>
+        {controls}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** Buttons that select one of a few values. */
+export function ToggleGroup({
+  label,
+  of,
+  at,
+  onChange,
+}: {
+  readonly label: string;
+  readonly of: readonly (readonly [value: string, name: string])[];
+  readonly at: string;
+  readonly onChange: (value: string) => void;
+}) {
+  return (
+    <fieldset class="states">
+      <legend class="unseen">{label}</legend>
+      {of.map(([value, name]) => (
+        <button
+          key={value}
+          type="button"
+          aria-pressed={value === at}
+          onClick={() => onChange(value)}
+        >
+          {name}
+        </button>
+      ))}
+    </fieldset>
   );
 }
 

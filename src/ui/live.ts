@@ -48,17 +48,19 @@ export function markDisconnected(): void {
  * Watches endpoints while the tab is visible, using one connection at a time. The first path is a
  * blocking query, and the others are refetched after it returns. `load` converts the responses to
  * the page's data. The previous data stays until the next response, even if the paths change.
+ * Endpoints without blocking queries are polled, every `intervalMs` if that is set.
  */
 export function useLiveQuery<T>(
   paths: readonly string[],
   load: (responses: readonly unknown[]) => T,
+  intervalMs?: number,
 ): LiveQueryState<T> {
   const [live, setLive] = useState<LiveQueryState<T>>(INITIAL_STATE);
   const key = paths.join("\n");
   useEffect(() => {
     const stop = new AbortController();
     void follow(
-      paths,
+      { paths, intervalMs },
       stop.signal,
       (responses) => {
         markConnected();
@@ -80,7 +82,10 @@ export function useLiveQuery<T>(
 }
 
 async function follow(
-  paths: readonly string[],
+  {
+    paths,
+    intervalMs,
+  }: { readonly paths: readonly string[]; readonly intervalMs: number | undefined },
   signal: AbortSignal,
   onData: (responses: readonly unknown[]) => void,
   onError: (error: unknown) => void,
@@ -104,12 +109,12 @@ async function follow(
       // block.
       index = Number(waited.index) < Number(index) ? "" : waited.index;
       if (!signal.aborted) onData(responses);
-      await pause(index === "" && paths.length === 1 ? RETRY_MS : PAUSE_MS, signal);
+      await pause(intervalMs ?? (index === "" && paths.length === 1 ? RETRY_MS : PAUSE_MS), signal);
     } catch (error) {
       if (signal.aborted) return;
       index = "";
       onError(error);
-      await pause(RETRY_MS, signal);
+      await pause(Math.max(RETRY_MS, intervalMs ?? 0), signal);
     }
   }
 }
@@ -138,7 +143,12 @@ export function waitUntilVisible(signal: AbortSignal): Promise<void> {
 
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    signal.addEventListener("abort", () => resolve(clearTimeout(timer)), { once: true });
+    const finish = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", finish);
+      resolve();
+    };
+    const timer = setTimeout(finish, ms);
+    signal.addEventListener("abort", finish);
   });
 }

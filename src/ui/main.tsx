@@ -6,14 +6,16 @@ import { ACL_SECTIONS, AccessList } from "./pages/access.tsx";
 import { AccessItemPage } from "./pages/access-item.tsx";
 import { ClusterPage } from "./pages/cluster.tsx";
 import { ComposePage } from "./pages/compose.tsx";
-import { DeploymentPage } from "./pages/deployment.tsx";
 import { EventsPage } from "./pages/events.tsx";
+import { InstancePage } from "./pages/instance.tsx";
 import { KeyPage } from "./pages/key.tsx";
 import { KeysPage } from "./pages/keys.tsx";
 import { NodePage, NodesPage } from "./pages/nodes.tsx";
 import { IntentionsPage, NotFoundPage } from "./pages/not-found.tsx";
 import { NetworksPage, SecretsOrConfigsPage, StacksPage } from "./pages/objects.tsx";
-import { InstancePage, ServicePage } from "./pages/service.tsx";
+import { OverviewPage } from "./pages/overview/page.tsx";
+import { TaskLogsPage } from "./pages/service/logs.tsx";
+import { ServicePage } from "./pages/service/page.tsx";
 import { ServicesPage } from "./pages/services.tsx";
 import { applyTheme, SettingsPage } from "./pages/settings.tsx";
 import { DeploymentsPage, TasksPage } from "./pages/tasks.tsx";
@@ -27,7 +29,8 @@ const MENU: readonly (readonly [
   letter: string,
   others?: readonly string[],
 ])[] = [
-  ["services", "services", "s", [""]],
+  ["overview", "overview", "h", [""]],
+  ["services", "services", "s"],
   ["nodes", "nodes", "n"],
   ["kv", "keys", "k"],
   ["tasks", "tasks", "t", ["all-tasks", "stacks", "networks", "secrets", "configs", "compose"]],
@@ -42,7 +45,7 @@ function App() {
   const [area = ""] = segments;
   const path = segments.join("/");
   useEffect(() => {
-    document.title = `${segments.filter((part) => part !== "").join(" / ") || "services"} – ${datacenter} – Kvorum`;
+    document.title = `${segments.filter((part) => part !== "").join(" / ") || "overview"} – ${datacenter} – Kvorum`;
     document.querySelector("h1")?.focus({ preventScroll: true });
   }, [path]);
   return (
@@ -51,7 +54,7 @@ function App() {
         {t("toContent")}
       </a>
       <header>
-        <a class="brand" href={buildHref("services")}>
+        <a class="brand" href={buildHref("overview")}>
           Kvorum <small>{datacenter}</small>
         </a>
         <ConnectionIndicator />
@@ -99,7 +102,7 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
       );
     }
     case "tasks":
-      return name === "" ? <DeploymentsPage /> : <DeploymentPage name={name} />;
+      return name === "" ? <DeploymentsPage /> : <ServicePage name={name} />;
     case "all-tasks":
       return <TasksPage />;
     case "stacks":
@@ -128,8 +131,11 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
     case "setting":
       return <SettingsPage />;
     case "":
+    case "overview":
+      return <OverviewPage />;
     case "services":
       if (name === "") return <ServicesPage />;
+      if (tab === "logs" && id === "") return <TaskLogsPage service={name} />;
       return id === "" ? (
         <ServicePage name={name} />
       ) : (

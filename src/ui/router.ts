@@ -55,6 +55,8 @@ export function buildHref(...segments: readonly string[]): string {
   return UI + [parseRoute(location).datacenter, ...segments].map(encodeURIComponent).join("/");
 }
 
+export const buildServiceHref = (name: string): string => buildHref("services", name, "instances");
+
 /** Builds the URL of an agent API endpoint (`v1/…`). */
 export function buildApiUrl(path: string): string {
   return new URL(path, BASE).href;

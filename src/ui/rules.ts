@@ -62,19 +62,6 @@ export function matchesFilter(filter: string, texts: readonly string[]): boolean
     .every((word) => all.includes(word));
 }
 
-/**
- * Returns the name and first output line of the worst failing check, or an empty string if none
- * fails.
- */
-export function getFailureReason(checks: readonly HealthCheck[]): string {
-  const worst = getWorstStatus(checks);
-  if (worst === "passing" || worst === "none") return "";
-  const check = checks.find(({ Status: HealthStatus }) => HealthStatus === worst);
-  if (check === undefined) return "";
-  const output = check.Output.trim().split("\n")[0] ?? "";
-  return output === "" ? check.Name : `${check.Name}: ${output}`;
-}
-
 export function decodeBase64(base64: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
 }

@@ -42,7 +42,7 @@ export interface MeasuredCost {
 }
 
 /**
- * Runs three servers and a process of simulated agents, controlled through the Engine API. Logs are
+ * Runs the servers and a process of simulated agents, controlled through the Engine API. Logs are
  * always retained in a temporary directory: `bench.log`, `agents.log`, and `log` in each server's
  * directory.
  */
@@ -71,21 +71,25 @@ export class SwarmRun implements AsyncDisposable {
     closeSync(output);
   }
 
-  static async start(): Promise<SwarmRun> {
+  static async start({
+    servers = SERVERS,
+    directory = mkdtempSync(join(tmpdir(), "kvorum-bench-scheduling-")),
+  }: {
+    readonly servers?: number;
+    readonly directory?: string;
+  } = {}): Promise<SwarmRun> {
     const limits = { rpc_max_conns_per_client: 10_000, http_max_conns_per_client: 1_000 };
-    const directory = mkdtempSync(join(tmpdir(), "kvorum-bench-scheduling-"));
     console.error(`logs: ${directory}`);
     // Elections and membership changes are logged at level info.
     const config = {
       performance: { raft_multiplier: 5 },
       log_level: "info",
       enable_debug: true,
+      ui: true,
+      engine: "none",
       limits,
     };
-    const run = new SwarmRun(
-      await Cluster.form({ servers: SERVERS, folder: directory, config }),
-      directory,
-    );
+    const run = new SwarmRun(await Cluster.form({ servers, folder: directory, config }), directory);
     await until("the swarm is initialized", () => run.get("swarm"));
     // The servers are also swarm nodes. Drain them so that no tasks are scheduled on them.
     await until("all servers are drained", async () => {
@@ -97,7 +101,7 @@ export class SwarmRun implements AsyncDisposable {
           ...Spec,
           Availability: "drain",
         });
-      return nodes.length === SERVERS && nodes.every(({ Spec }) => Spec.Availability === "drain");
+      return nodes.length === servers && nodes.every(({ Spec }) => Spec.Availability === "drain");
     });
     return run;
   }
@@ -180,6 +184,10 @@ export class SwarmRun implements AsyncDisposable {
       });
       return true;
     });
+  }
+
+  leader(): Promise<ServerProcess> {
+    return this.#cluster.leader();
   }
 
   /** Kills the leader with SIGKILL and returns a function that restarts it. */

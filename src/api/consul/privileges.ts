@@ -21,7 +21,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   [/ \/v1\/event\/fire\//, ({ name }) => (name === REMOTE_EXEC_EVENT ? "admin" : undefined)],
   [
     / \/v1\/internal\/ui\/list\//,
-    ({ name }) => (["services", "nodes", "keys"].includes(name) ? undefined : "admin"),
+    ({ name }) => (["services", "instances", "nodes", "keys"].includes(name) ? undefined : "admin"),
   ],
   [/ \/v1\/acl\/bootstrap$/, () => "bootstrap"],
 

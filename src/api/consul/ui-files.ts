@@ -49,7 +49,7 @@ function loadUiFiles(): UiFiles {
       ];
     }),
   );
-  const findBySuffix = (ending: string): string =>
-    [...files.keys()].find((name) => name.endsWith(ending)) ?? "";
-  return { script: findBySuffix(".js"), style: findBySuffix(".css"), files };
+  const findEntryPoint = (ending: string): string =>
+    [...files.keys()].find((name) => name.startsWith("main-") && name.endsWith(ending)) ?? "";
+  return { script: findEntryPoint(".js"), style: findEntryPoint(".css"), files };
 }

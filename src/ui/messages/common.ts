@@ -120,7 +120,6 @@ export const COMMON_MESSAGES = {
     ru: "Экземпляров нет.",
     zh: "没有已注册的实例。",
   },
-  tasksOfService: { en: "Tasks and logs", ru: "Задачи и журналы", zh: "任务与日志" },
   checks: { en: "Health checks", ru: "Проверки", zh: "健康检查" },
   ofTheNode: { en: "Node check", ru: "Проверка узла", zh: "节点检查" },
   ofTheService: { en: "Service check", ru: "Проверка сервиса", zh: "服务检查" },

@@ -5,6 +5,9 @@ import { COMPOSE_MESSAGES } from "./compose.ts";
 import { KV_MESSAGES } from "./keys.ts";
 import { NAVIGATION_MESSAGES } from "./navigation.ts";
 import { ORCHESTRATOR_MESSAGES } from "./orchestrator.ts";
+import { OVERVIEW_MESSAGES } from "./overview.ts";
+import { PROBLEM_MESSAGES } from "./problems.ts";
+import { SERVICE_MESSAGES } from "./service.ts";
 import type { Language, PluralForms } from "./text.ts";
 
 /** All UI messages in every language. */
@@ -16,6 +19,9 @@ export const UI_MESSAGES = {
   ...CLUSTER_MESSAGES,
   ...ORCHESTRATOR_MESSAGES,
   ...ACCESS_MESSAGES,
+  ...OVERVIEW_MESSAGES,
+  ...PROBLEM_MESSAGES,
+  ...SERVICE_MESSAGES,
 };
 export type MessageKey = keyof typeof UI_MESSAGES;
 export type MessageValues = Readonly<Record<string, string | number>>;

@@ -40,12 +40,6 @@ export const ORCHESTRATOR_MESSAGES = {
     zh: "{n} 个节点",
   },
   onNode: { en: "on {node}", ru: "на {node}", zh: "位于 {node}" },
-  notOrchestrated: {
-    en: "This service is registered but not run by Kvorum, so it has no tasks or logs here.",
-    ru: "Kvorum не запускает этот сервис: он только зарегистрирован. Задачи и журналы есть у того, кто его запустил.",
-    zh: "此服务仅在 Kvorum 中注册，并非由其运行，因此没有任务和日志。",
-  },
-  healthOfInstances: { en: "Instance health", ru: "Состояние экземпляров", zh: "实例健康状况" },
   moreTasks: {
     en: { one: "{n} more task", other: "{n} more tasks" },
     ru: { one: "Ещё {n} задача", few: "Ещё {n} задачи", other: "Ещё {n} задач" },

@@ -12,6 +12,7 @@ import { buildHref } from "../router.ts";
 import { VirtualListPage } from "../rows.tsx";
 import { type CatalogNode, getWorstStatus, type HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
+import { UsageCharts } from "../usage/charts.tsx";
 import { HealthCheckList } from "./checks.tsx";
 
 interface NodeRow {
@@ -96,6 +97,7 @@ export function NodePage({ name }: { readonly name: string }) {
                 ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
               ]}
             />
+            <UsageCharts kind="node" name={name} />
             {engineNode === undefined ? null : <Tasks node={engineNode} />}
             <h2>{t("services")}</h2>
             {(node.Services ?? []).length === 0 ? <p class="empty">{t("noneYet")}</p> : null}

@@ -1,5 +1,5 @@
 import { StatusBadge, Tabs } from "../components.tsx";
-import { buildHref } from "../router.ts";
+import { buildServiceHref } from "../router.ts";
 import { VirtualListPage } from "../rows.tsx";
 import type { HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
@@ -57,7 +57,7 @@ export function DeploymentsPage() {
           </>
         }
         row={({ Name, Status, Program, Running, Wanted, Update }) => (
-          <a class="row" href={buildHref("tasks", Name)}>
+          <a class="row" href={buildServiceHref(Name)}>
             <StatusBadge status={Status} word={t(DEPLOYMENT_STATES[Status])} />
             <b>{Name}</b>
             <span class="more">{Program}</span>
@@ -103,7 +103,7 @@ export function TasksPage() {
         keyOf={({ ID }) => ID}
         empty={t("noneYet")}
         row={({ Name, Service, Status, State: state, Node, Reason }) => (
-          <a class="row" href={buildHref("tasks", Service)}>
+          <a class="row" href={buildServiceHref(Service)}>
             <StatusBadge status={Status} word={state} />
             <b>{Name}</b>
             <span class="more">{Reason}</span>

@@ -1,6 +1,4 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it, type TestContext } from "node:test";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
@@ -9,9 +7,8 @@ import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
+import { assertAccessible } from "./accessibility.ts";
 import { openBrowser } from "./browser.ts";
-
-const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** End-to-end user journeys. Elements are located by ARIA role and visible text. */
 describe("the web UI", { timeout: 180_000 }, () => {
@@ -41,7 +38,15 @@ describe("the web UI", { timeout: 180_000 }, () => {
   async function startAgent(): Promise<void> {
     const address = origin === "" ? `${await freeLoopback()}.1` : new URL(origin).hostname;
     origin = `http://${address}:8500`;
-    const args = ["agent", "-dev", "-ui", "-node=n1", `-bind=${address}`, `-client=${address}`];
+    const args = [
+      "agent",
+      "-dev",
+      "-ui",
+      "-engine=none",
+      "-node=n1",
+      `-bind=${address}`,
+      `-client=${address}`,
+    ];
     agent = new RunningProgram({ command: PROGRAM, args, logFile: join(directory, "agent.log") });
     await until(
       "the agent responds",
@@ -78,7 +83,7 @@ describe("the web UI", { timeout: 180_000 }, () => {
   }
 
   it("navigates to an unhealthy service and shows its check output", async (t) => {
-    const at = await open(t, "");
+    const at = await open(t, "dc1/services");
     if (at === undefined) return;
     await put("agent/service/register", {
       Name: "orders",
@@ -138,16 +143,19 @@ describe("the web UI", { timeout: 180_000 }, () => {
     await at.getByRole("spinbutton", { name: "Replicas" }).fill("2");
     await at.getByRole("button", { name: "Update" }).click();
     await at.getByText("2 of 2 replicas run").waitFor();
-    await at.getByRole("heading", { name: /running sleeper\.2/i }).waitFor();
-    await at.getByText("Logs").click();
-    await at.getByText(/ready/).waitFor();
+    await at.getByRole("row", { name: /sleeper\.2 running/ }).waitFor();
+    await at.getByText("Show recent output").click();
+    await at
+      .getByRole("region", { name: "Logs" })
+      .getByText(/sleeper\.2 ready/)
+      .waitFor();
   });
 
   it("supports editing a key with the keyboard alone", async (t) => {
     const at = await open(t, "");
     if (at === undefined) return;
     await put("kv/motd", "old");
-    await at.getByRole("heading", { name: "Services" }).waitFor();
+    await at.getByRole("heading", { name: "Overview" }).waitFor();
     await at.keyboard.press("g");
     await at.keyboard.press("k");
     await at.getByRole("heading", { name: "Keys" }).waitFor();
@@ -169,6 +177,7 @@ describe("the web UI", { timeout: 180_000 }, () => {
 
   it("passes accessibility checks in both themes, on a phone-sized screen and in Russian", async (t) => {
     const pages = [
+      "overview",
       "services",
       "services/orders/instances",
       "nodes",
@@ -186,23 +195,14 @@ describe("the web UI", { timeout: 180_000 }, () => {
     });
     if (at === undefined) return;
     await at.getByRole("heading", { name: "Сервисы" }).waitFor();
-    await at.evaluate(AXE);
     for (const path of [...pages, ...more]) {
       // Navigate like an in-app link, so that the page and axe are loaded only once.
       await at.evaluate(
         `history.pushState(null, "", "/ui/dc1/${path}"); dispatchEvent(new PopStateEvent("popstate"))`,
       );
       await at.getByRole("heading", { level: 1 }).waitFor();
-      await at.getByText("Загрузка").waitFor({ state: "hidden" });
-      for (const colorScheme of ["light", "dark"] as const) {
-        await at.emulateMedia({ colorScheme });
-        assert.deepEqual(await findViolations(at), [], `${path}, ${colorScheme}`);
-      }
-      assert.equal(
-        await at.evaluate("document.documentElement.scrollWidth > innerWidth"),
-        false,
-        `${path} is too wide`,
-      );
+      await at.getByText("Загрузка").first().waitFor({ state: "hidden" });
+      await assertAccessible(at);
     }
   });
 
@@ -232,12 +232,4 @@ async function tabTo(page: Page, target: Locator): Promise<void> {
     await page.keyboard.press("Tab");
   }
   assert.fail(`Tab does not lead to ${target}`);
-}
-
-/** Returns the WCAG 2.2 AA violations that axe finds, with the affected elements. */
-async function findViolations(page: Page): Promise<readonly string[]> {
-  const found: unknown =
-    await page.evaluate(`axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"] })
-    .then(({ violations }) => violations.map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html }) => html).join(" ")))`);
-  return found as readonly string[];
 }

@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { diffLines } from "../../../src/ui/diff.ts";
 import {
   decodeTextValue,
-  getFailureReason,
   getWorstStatus,
   type HealthCheck,
   matchesFilter,
@@ -22,14 +21,9 @@ const check = (Status: string, Output = "", Name = "http"): HealthCheck => ({
 });
 
 describe("UI helpers", () => {
-  it("sorts unhealthy items first and reports the first output line of the worst check", () => {
+  it("sorts unhealthy items first and reports the worst status", () => {
     assert.equal(getWorstStatus([check("passing"), check("warning")]), "warning");
     assert.equal(getWorstStatus([]), "none");
-    assert.equal(
-      getFailureReason([check("passing"), check("critical", "refused\nmore", "port 80")]),
-      "port 80: refused",
-    );
-    assert.equal(getFailureReason([check("passing", "200 OK")]), "");
     const sorted = sortUnhealthyFirst(
       [check("passing", "", "b"), check("critical", "", "z"), check("passing", "", "a")],
       (one) => getWorstStatus([one]),

@@ -1,12 +1,22 @@
-import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
+import type { CatalogNodeDetails, InstanceWithChecks, ReadOptions } from "../../../model/index.ts";
+import type { Call } from "../call.ts";
 import { readBackend, readOptions } from "../reads.ts";
-import { findWorstCheck, formatCheckReason, type ListRow, type UiListHandler } from "./row.ts";
+import type { RouteContext } from "../route.ts";
+import {
+  findWorstCheck,
+  formatCheckReason,
+  type ListResult,
+  type ListRow,
+  type UiListHandler,
+} from "./row.ts";
 
 /** Lists one row per service, with the status of its worst check. */
-export const listServiceRows: UiListHandler = async (call, context) => {
-  const { value, meta } = await readBackend(call, context, "Internal.Services", {
-    options: readOptions(call, context),
-  });
+export async function readCatalogServiceRows(
+  call: Call,
+  context: RouteContext,
+  options: ReadOptions,
+): Promise<ListResult> {
+  const { value, meta } = await readBackend(call, context, "Internal.Services", { options });
   const byName = new Map<string, InstanceWithChecks[]>();
   for (const instance of value) {
     const { service } = instance.service;
@@ -15,7 +25,7 @@ export const listServiceRows: UiListHandler = async (call, context) => {
     else known.push(instance);
   }
   return { rows: [...byName].map(([name, instances]) => serviceRow(name, instances)), meta };
-};
+}
 
 function serviceRow(name: string, instances: readonly InstanceWithChecks[]): ListRow {
   const checks =

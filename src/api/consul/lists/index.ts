@@ -1,12 +1,15 @@
-import { listNodeRows, listServiceRows } from "./catalog.ts";
+import { listNodeRows } from "./catalog.ts";
+import { listInstanceRows } from "./instances.ts";
 import { listKeyRows } from "./keys.ts";
 import { listDeploymentRows, listTaskRows } from "./orchestrator.ts";
 import type { UiListHandler } from "./row.ts";
+import { listServiceRows } from "./services.ts";
 
 export type { ListResult, ListRow } from "./row.ts";
 
 const LISTS: Readonly<Record<string, UiListHandler>> = {
   services: listServiceRows,
+  instances: listInstanceRows,
   nodes: listNodeRows,
   keys: listKeyRows,
   deployments: listDeploymentRows,

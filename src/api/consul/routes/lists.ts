@@ -18,16 +18,20 @@ export const uiListRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/internal/ui/list/*of",
     description:
-      "Search, sort and paginate services, nodes, keys, deployments or tasks for the web UI",
+      "Search, sort and paginate services, instances, nodes, keys, deployments or tasks for the web UI",
     parameters: [
-      pathParam("of", "services, nodes, keys, deployments or tasks"),
+      pathParam("of", "services, instances, nodes, keys, deployments or tasks"),
       queryParam("search", "text", "Words that each row must contain, ignoring case"),
       queryParam(
         "status",
         "text",
         "Only rows with this status: critical, warning, passing or none",
       ),
-      queryParam("under", "text", "For keys, the directory to list. For tasks, the service name"),
+      queryParam(
+        "under",
+        "text",
+        "For keys, the directory to list. For instances and tasks, the service name",
+      ),
       queryParam("sort", "text", "status (default, worst first) or name"),
       queryParam("offset", "integer", "Number of rows to skip"),
       queryParam(

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import type { Check, InstanceWithChecks } from "../../../../src/model/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { Check, InstanceWithChecks, Overview } from "../../../../src/model/index.ts";
 import { META, type ScriptedBackend } from "./scripted-backend.ts";
 import { get, start } from "./started.ts";
 import { getResponseBody, getResponseStatus } from "./wire-client.ts";
@@ -73,6 +74,51 @@ describe("web UI lists", () => {
     assert.deepEqual(await names("sort=name"), ["a", "b", "c"]);
     assert.deepEqual(await names("status=warning"), ["c"]);
     assert.deepEqual(await names("search=N1+C"), ["c"]);
+  });
+
+  it("include workloads that have no instance, unless the token may not read them", async () => {
+    const workload = (Name: string, RunningTasks: number, DesiredTasks: number): object => ({
+      Spec: { Name },
+      ServiceStatus: { RunningTasks, DesiredTasks },
+    });
+    const Problems = [
+      { Code: "unschedulable", Severity: "critical", Service: "gpu", Message: "no node" },
+    ];
+    const { port } = await start({
+      ...script,
+      "Internal.Overview": () => ({ Totals: { Services: 3 }, Problems }) as unknown as Overview,
+      "Swarm.Request": ({ options }) => {
+        if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");
+        return {
+          status: 200,
+          body: [workload("a", 1, 2), workload("gpu", 0, 1), workload("off", 0, 0)],
+        };
+      },
+    });
+    const summarize = async (target: string): Promise<string[]> =>
+      (await page(port, target)).Rows.map(({ Name, Status, Reason }) =>
+        `${Name} ${Status} ${Reason}`.trim(),
+      );
+    const [b, c] = ["b critical HTTP: refused", "c warning HTTP"];
+    assert.deepEqual(await summarize("services"), [
+      b,
+      "gpu critical no node",
+      "a warning",
+      c,
+      "off none",
+    ]);
+    assert.deepEqual(await summarize("services?token=app"), [b, c, "a passing"]);
+  });
+
+  it("list the instances of one service", async () => {
+    const { port } = await start({
+      "Health.ServiceNodes": (request) => ({
+        value: services.filter(({ service }) => service.service === request.service),
+        meta: META,
+      }),
+    });
+    const { Total, Rows } = await page(port, "instances?under=b&limit=1");
+    assert.deepEqual([Total, Rows.map(({ Reason }) => Reason)], [2, ["HTTP: refused"]]);
   });
 
   it("list one key directory with subdirectories first, and search recursively", async () => {

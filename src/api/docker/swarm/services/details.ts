@@ -11,7 +11,7 @@ import {
 import { findService, listRows } from "../../../../orchestrator/index.ts";
 import type { SwarmView } from "../../../../server/state/index.ts";
 import { buildResponse, type ReadHandler } from "../call.ts";
-import { getServiceStatus, getModeName } from "./read.ts";
+import { getModeName, getServiceStatus } from "./read.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";
 /** Maximum number of nodes listed for one volume. */
@@ -73,7 +73,11 @@ function listRoutes(view: SwarmView, { spec, endpoint }: ServiceRow): readonly S
     }),
   );
   const selecting = listRows(view.endpoints).filter((row) => selectsService(row.spec, spec));
-  return [...labeled, ...published, ...selecting.flatMap((row) => listEndpointRoutes(view, row.spec))];
+  return [
+    ...labeled,
+    ...published,
+    ...selecting.flatMap((row) => listEndpointRoutes(view, row.spec)),
+  ];
 }
 
 function toHttpRoute(host: string, path: string, target: number | string): ServiceRoute {
@@ -137,7 +141,8 @@ function resolveMount(
   }
   if (type !== "task") return { type, source };
   const volume = spec.TaskTemplate.Volumes?.find(({ Name }) => Name === source);
-  if (volume?.Persistent === undefined) return { type: volume?.Files ? "files" : "scratch", source };
+  if (volume?.Persistent === undefined)
+    return { type: volume?.Files ? "files" : "scratch", source };
   const nodes = view
     .tasksOfService(id)
     .flatMap(({ volumes = [] }) => volumes.filter(({ name }) => name === source))

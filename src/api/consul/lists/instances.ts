@@ -1,0 +1,37 @@
+import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
+import type { InstanceWithChecks } from "../../../model/index.ts";
+import { readBackend, readOptions } from "../reads.ts";
+import { findWorstCheck, formatCheckReason, type ListRow, type UiListHandler } from "./row.ts";
+
+/** Lists the instances of the service that `under` names. */
+export const listInstanceRows: UiListHandler = async (call, context) => {
+  const { value, meta } = await readBackend(call, context, "Health.ServiceNodes", {
+    service: call.query.get("under"),
+    connect: false,
+    tags: [],
+    nodeMeta: {},
+    near: "",
+    options: readOptions(call, context),
+  });
+  return { rows: value.map(buildInstanceRow), meta };
+};
+
+function buildInstanceRow({ node, service, checks }: InstanceWithChecks): ListRow {
+  const { status, check } = findWorstCheck(checks);
+  const host = service.address || node.address;
+  const address = service.port === 0 ? host : bracketIpv6Host(`${host}:${service.port}`);
+  const tags = service.tags ?? [];
+  return {
+    order: `${service.id}\n${node.node}`,
+    status,
+    search: () => [service.id, node.node, address, ...tags].join("\n"),
+    toJson: () => ({
+      ID: service.id,
+      Node: node.node,
+      Address: address,
+      Status: status,
+      Reason: formatCheckReason(check),
+      Tags: [...tags],
+    }),
+  };
+}

@@ -1,0 +1,117 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import type { Problem } from "../../../model/index.ts";
+import type { Call } from "../call.ts";
+import { readOptions, writeOptions } from "../reads.ts";
+import type { RouteContext } from "../route.ts";
+import { withWorkloadAccess } from "../workload-access.ts";
+import { readCatalogServiceRows } from "./catalog.ts";
+import type { ListRow, RowStatus, UiListHandler } from "./row.ts";
+
+/** A blocking query watches only the catalog, so it returns this often to show workload changes. */
+const WORKLOAD_WAIT_MS = 1_200;
+
+/** A service of the orchestrator with its most severe problem. */
+interface Workload {
+  readonly name: string;
+  readonly running: number;
+  /** `null` for a job, whose tasks are expected to end. */
+  readonly desired: number | null;
+  readonly problem: Problem | undefined;
+}
+
+/** The fields that are used of an item in the response of `GET /services?status=true`. */
+interface EngineService {
+  readonly Spec: { readonly Name: string };
+  readonly JobStatus?: unknown;
+  readonly ServiceStatus: { readonly RunningTasks: number; readonly DesiredTasks: number };
+}
+
+/**
+ * Lists the services of the catalog and of the orchestrator. A service that has no running task is
+ * not in the catalog, but is the one that most needs attention.
+ */
+export const listServiceRows: UiListHandler = async (call, context) => {
+  const options = readOptions(call, context);
+  const workloads = await readWorkloads(call, context);
+  if (workloads.length === 0) return readCatalogServiceRows(call, context, options);
+  const maxWaitMs = Math.min(options.maxWaitMs, WORKLOAD_WAIT_MS);
+  const { rows, meta } = await readCatalogServiceRows(call, context, { ...options, maxWaitMs });
+  const byName = new Map(rows.map((row) => [row.order, row]));
+  for (const workload of workloads)
+    byName.set(workload.name, addWorkload(byName.get(workload.name), workload));
+  return { rows: [...byName.values()], meta };
+};
+
+/** Returns no workloads if the caller may not read them or the servers cannot provide them. */
+async function readWorkloads(call: Call, context: RouteContext): Promise<readonly Workload[]> {
+  try {
+    return await withWorkloadAccess(call, context, async (isAllowed) =>
+      isAllowed ? fetchWorkloads(call, context) : [],
+    );
+  } catch (error) {
+    if (error instanceof KvorumError) return [];
+    throw error;
+  }
+}
+
+async function fetchWorkloads(call: Call, context: RouteContext): Promise<readonly Workload[]> {
+  const { backend, agent } = context;
+  const options = writeOptions(call, context);
+  const overview = await backend.call("Internal.Overview", {
+    service: "",
+    workloads: true,
+    options,
+  });
+  if (overview.Totals.Services === 0) return [];
+  const request = {
+    method: "GET",
+    path: "/services",
+    query: "status=true",
+    version: "1.41",
+    body: undefined,
+    node: agent.swarm?.nodeId ?? "",
+    registryAuth: "",
+  };
+  const { status, body } = await backend.call("Swarm.Request", { request, options });
+  if (status !== 200) return [];
+  // The most severe problem of a service comes first, and must be the last to enter the map.
+  const problems = new Map(overview.Problems.toReversed().map((each) => [each.Service, each]));
+  return (body as readonly EngineService[]).map(({ Spec, JobStatus, ServiceStatus }) => ({
+    name: Spec.Name,
+    running: ServiceStatus.RunningTasks,
+    desired: JobStatus === undefined ? ServiceStatus.DesiredTasks : null,
+    problem: problems.get(Spec.Name),
+  }));
+}
+
+/** Combines a workload with its row in the catalog, if it has one. */
+function addWorkload(registered: ListRow | undefined, workload: Workload): ListRow {
+  const { name, running, desired, problem } = workload;
+  const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];
+  const status =
+    (["critical", "warning", "passing"] as const).find((each) => statuses.includes(each)) ?? "none";
+  return {
+    order: name,
+    status,
+    search: () => registered?.search() ?? name,
+    toJson: () => ({
+      Name: name,
+      Reason: "",
+      Tags: [],
+      Instances: 0,
+      Sick: 0,
+      ...(registered?.toJson() as JsonObject | undefined),
+      Status: status,
+      Running: running,
+      Desired: desired,
+      ...(problem && { Problem: problem.Code, Reason: problem.Message.split("\n", 1).join("") }),
+    }),
+  };
+}
+
+function getReplicaStatus({ running, desired }: Workload): RowStatus {
+  if (desired === null || desired === 0) return "none";
+  if (running === 0) return "critical";
+  return running < desired ? "warning" : "passing";
+}

@@ -1,0 +1,32 @@
+import type { LocalizedMessage } from "./text.ts";
+
+/** The titles of the overview's problems, by their code in the API. */
+export const PROBLEM_MESSAGES = {
+  "no-leader": { en: "No leader", ru: "Нет лидера", zh: "没有领导者" },
+  "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
+  "node-down": { en: "Node down", ru: "Узел недоступен", zh: "节点宕机" },
+  "node-draining": { en: "Node draining", ru: "Узел освобождается", zh: "节点排空中" },
+  "engine-down": {
+    en: "Docker Engine down",
+    ru: "Docker Engine недоступен",
+    zh: "Docker Engine 不可用",
+  },
+  "check-failing": { en: "Health check failing", ru: "Проверка не проходит", zh: "健康检查失败" },
+  unschedulable: { en: "Cannot be scheduled", ru: "Нет подходящего узла", zh: "无法调度" },
+  "dependency-unmet": { en: "Waiting for dependency", ru: "Ожидает зависимость", zh: "等待依赖" },
+  "image-pull-failed": { en: "Image pull failed", ru: "Образ не загружен", zh: "镜像拉取失败" },
+  "out-of-memory": { en: "Out of memory", ru: "Не хватило памяти", zh: "内存不足" },
+  "crash-loop": { en: "Crash loop", ru: "Постоянные сбои", zh: "反复崩溃" },
+  "task-failed": { en: "Task failed", ru: "Сбой задачи", zh: "任务失败" },
+  "task-unhealthy": { en: "Task unhealthy", ru: "Задача не в норме", zh: "任务异常" },
+  "task-unready": { en: "Task not ready", ru: "Задача не готова", zh: "任务未就绪" },
+  "replicas-missing": { en: "Replicas missing", ru: "Не хватает реплик", zh: "副本不足" },
+  "update-paused": { en: "Update paused", ru: "Обновление приостановлено", zh: "更新已暂停" },
+  "update-stalled": { en: "Update stalled", ru: "Обновление зависло", zh: "更新停滞" },
+  "update-rolled-back": { en: "Update rolled back", ru: "Обновление отменено", zh: "更新已回滚" },
+  "rollback-paused": { en: "Rollback paused", ru: "Откат приостановлен", zh: "回滚已暂停" },
+  "job-failed": { en: "Job failed", ru: "Сбой задания", zh: "作业失败" },
+  "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
+} as const satisfies Record<string, LocalizedMessage>;
+
+export type ProblemCode = keyof typeof PROBLEM_MESSAGES;

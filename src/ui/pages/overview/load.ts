@@ -1,0 +1,49 @@
+import { getAmount, type Metric, type NodeUsage } from "../../usage/data.ts";
+import type { OverviewNode } from "./data.ts";
+
+/** A node with its latest sample. */
+export interface MeasuredNode extends OverviewNode {
+  readonly sample: NodeUsage | undefined;
+}
+
+/** One resource of a node or of the cluster. `used` is undefined if there is no sample. */
+export interface Load {
+  readonly capacity: number;
+  readonly reserved: number;
+  readonly used: number | undefined;
+}
+
+export function joinSamples(
+  nodes: readonly OverviewNode[],
+  samples: readonly NodeUsage[],
+): readonly MeasuredNode[] {
+  const byName = new Map(samples.map((sample) => [sample.name, sample]));
+  return nodes.map((node) => ({ ...node, sample: byName.get(node.Name) }));
+}
+
+export function getNodeLoad({ sample, Capacity, Reserved }: MeasuredNode, metric: Metric): Load {
+  return {
+    capacity: sample?.capacity?.[metric] ?? getAmount(Capacity, metric),
+    reserved: getAmount(Reserved, metric),
+    used: sample?.usage?.[metric] ?? undefined,
+  };
+}
+
+/** Sums the nodes that have a sample. The capacity of the others would make the cluster look idle. */
+export function getClusterLoad(nodes: readonly MeasuredNode[], metric: Metric): Load {
+  const loads = nodes
+    .map((node) => getNodeLoad(node, metric))
+    .filter(({ used }) => used !== undefined);
+  const sum = (field: keyof Load): number =>
+    loads.reduce((total, load) => total + (load[field] ?? 0), 0);
+  return {
+    capacity: sum("capacity"),
+    reserved: sum("reserved"),
+    used: loads.length === 0 ? undefined : sum("used"),
+  };
+}
+
+/** Returns the used fraction of the capacity, or `undefined` if either is unknown. */
+export function getUtilization({ used, capacity }: Load): number | undefined {
+  return used === undefined || capacity === 0 ? undefined : used / capacity;
+}

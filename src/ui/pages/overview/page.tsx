@@ -1,0 +1,144 @@
+import type { ComponentChildren } from "preact";
+import { LoadingBoundary, PageTitle, Section, StatusBadge } from "../../components.tsx";
+import { buildHref } from "../../router.ts";
+import { formatNumber, getLanguage, t } from "../../text.ts";
+import { METRICS, type Metric, type NodeUsage, useSampledQuery } from "../../usage/data.ts";
+import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
+import { type Overview, type Quorum, useOverview } from "./data.ts";
+import { getClusterLoad, getUtilization, joinSamples, type MeasuredNode } from "./load.ts";
+import { ProblemList } from "./problems.tsx";
+import { RolloutList } from "./rollouts.tsx";
+import { Topology } from "./topology.tsx";
+
+/** The landing page: what is unhealthy, what is changing, and how full the nodes are. */
+export function OverviewPage() {
+  const live = useOverview();
+  const samples = useSampledQuery<readonly NodeUsage[]>("v1/usage/nodes").value ?? [];
+  return (
+    <>
+      <PageTitle>{t("overview")}</PageTitle>
+      <LoadingBoundary live={live}>
+        {(overview) => {
+          const nodes = joinSamples(overview.Nodes, samples);
+          return (
+            <>
+              <Summary overview={overview} nodes={nodes} />
+              <Section title={t("problems")} count={overview.Totals.Problems || undefined}>
+                {overview.Problems.length === 0 ? (
+                  <p class="panel all-clear">
+                    <StatusBadge status="passing" word={t("noProblems")} />
+                  </p>
+                ) : (
+                  <ProblemList overview={overview} />
+                )}
+              </Section>
+              {overview.Rollouts.length === 0 ? null : (
+                <Section title={t("rollouts")} count={overview.Totals.Rollouts}>
+                  <RolloutList overview={overview} />
+                </Section>
+              )}
+              <Topology nodes={nodes} leader={overview.Quorum.Leader} />
+            </>
+          );
+        }}
+      </LoadingBoundary>
+    </>
+  );
+}
+
+function Summary({
+  overview: { Quorum, Totals, Orchestrated },
+  nodes,
+}: {
+  readonly overview: Overview;
+  readonly nodes: readonly MeasuredNode[];
+}) {
+  const services = useSampledQuery<{ readonly Total: number }>(
+    "v1/internal/ui/list/services?limit=0",
+  ).value;
+  const down = nodes.filter(({ Status }) => Status === "down").length;
+  return (
+    <div class="tiles">
+      <QuorumTile quorum={Quorum} />
+      <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
+        {down === 0 ? (
+          t("allNodesUp")
+        ) : (
+          <StatusBadge status="critical" word={t("nodesDown", { n: down })} />
+        )}
+      </Tile>
+      <Tile
+        label={t("services")}
+        href={buildHref("services")}
+        value={services === undefined ? "–" : formatNumber(services.Total)}
+      >
+        {Orchestrated ? t("runningTasks", { n: Totals.RunningTasks }) : t("inCatalog")}
+      </Tile>
+      {METRICS.map((metric) => (
+        <LoadTile key={metric} nodes={nodes} metric={metric} />
+      ))}
+    </div>
+  );
+}
+
+function QuorumTile({ quorum: { Leader, Voters, FailureTolerance } }: { readonly quorum: Quorum }) {
+  const hasLeader = Leader !== "";
+  const isAtRisk = FailureTolerance === 0 && Voters > 1;
+  const value = hasLeader ? (
+    <StatusBadge status={isAtRisk ? "warning" : "passing"} word={t("voters", { n: Voters })} />
+  ) : (
+    <StatusBadge status="critical" word={t("no-leader")} />
+  );
+  const tolerance =
+    FailureTolerance === 0
+      ? t("toleratesNoFailure")
+      : t("toleratesFailures", { n: FailureTolerance });
+  return (
+    <Tile label={t("quorum")} href={buildHref("cluster")} value={value}>
+      {hasLeader ? tolerance : t("mayBeStale")}
+    </Tile>
+  );
+}
+
+function LoadTile({
+  nodes,
+  metric,
+}: {
+  readonly nodes: readonly MeasuredNode[];
+  readonly metric: Metric;
+}) {
+  const load = getClusterLoad(nodes, metric);
+  const percent = getUtilization(load)?.toLocaleString(getLanguage(), { style: "percent" });
+  return (
+    <Tile label={t(METRIC_NAMES[metric])} value={percent ?? "–"}>
+      {percent === undefined
+        ? t("noData")
+        : t("ofCapacity", { capacity: formatAmount(load.capacity, metric) })}
+    </Tile>
+  );
+}
+
+function Tile({
+  label,
+  href,
+  value,
+  children,
+}: {
+  readonly label: string;
+  readonly href?: string;
+  readonly value: ComponentChildren;
+  readonly children: ComponentChildren;
+}) {
+  const content = (
+    <>
+      <span>{label}</span> <b>{value}</b> <small>{children}</small>
+    </>
+  );
+  return href === undefined ? (
+    <div class="tile">{content}</div>
+  ) : (
+    <a class="tile" href={href}>
+      {content}
+    </a>
+  );
+}

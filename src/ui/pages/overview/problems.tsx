@@ -1,0 +1,103 @@
+import { useState } from "preact/hooks";
+import { StatusBadge } from "../../components.tsx";
+import { PROBLEM_MESSAGES } from "../../messages/problems.ts";
+import { buildHref, buildServiceHref } from "../../router.ts";
+import { formatElapsed, formatTime, t } from "../../text.ts";
+import { formatMemory } from "../../usage/format.ts";
+import { buildLogsHref } from "../service/logs.tsx";
+import type { Overview, Problem } from "./data.ts";
+
+/** The number of problems that are shown until the user expands the list. */
+const COLLAPSED_LENGTH = 10;
+/** Problems whose task has run, and may therefore have written the cause to its log. */
+const CODES_WITH_LOGS: ReadonlySet<Problem["Code"]> = new Set([
+  "out-of-memory",
+  "crash-loop",
+  "task-failed",
+  "task-unhealthy",
+  "task-unready",
+  "job-failed",
+  "update-paused",
+  "update-rolled-back",
+  "rollback-paused",
+]);
+
+/** Lists everything that is unhealthy, with its cause. */
+export function ProblemList({
+  overview: { Problems, Totals, Now },
+}: {
+  readonly overview: Overview;
+}) {
+  const [isExpanded, setExpanded] = useState(false);
+  const shown = isExpanded ? Problems : Problems.slice(0, COLLAPSED_LENGTH);
+  return (
+    <>
+      <ul class="panel problems" aria-label={t("problems")}>
+        {shown.map((problem) => (
+          <ProblemItem key={getProblemKey(problem)} problem={problem} now={Now} />
+        ))}
+      </ul>
+      {Problems.length > COLLAPSED_LENGTH ? (
+        <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? t("showFewer") : t("showMore", { n: Problems.length - shown.length })}
+        </button>
+      ) : null}
+      {isExpanded && Totals.Problems > shown.length ? (
+        <p class="empty">{t("moreNotShown", { n: Totals.Problems - shown.length })}</p>
+      ) : null}
+    </>
+  );
+}
+
+function getProblemKey({ Code, Service, Node, Check, Resource }: Problem): string {
+  return [Code, Service || Node, Check, Resource].join("\n");
+}
+
+/** Translates a problem's code. A newer server may send a code that has no translation. */
+export function getProblemTitle(code: Problem["Code"]): string {
+  return Object.hasOwn(PROBLEM_MESSAGES, code) ? t(code) : code;
+}
+
+function ProblemItem({ problem, now }: { readonly problem: Problem; readonly now: number }) {
+  const { Code, Severity, Service, Message, At, TaskID = "", Container } = problem;
+  return (
+    <li class={Severity}>
+      <StatusBadge status={Severity} word={getProblemTitle(Code)} />
+      <div>
+        <Subject problem={problem} /> <small>{listDetails(problem).join(" · ")}</small>
+        {Message === "" ? null : <p>{Message}</p>}
+      </div>
+      <div class="aside">
+        {TaskID !== "" && CODES_WITH_LOGS.has(Code) ? (
+          <a href={buildLogsHref(Service, TaskID, Container)}>{t("lastLogLines")}</a>
+        ) : null}
+        {At === undefined ? null : (
+          <small title={formatTime(At)}>{t("ago", { time: formatElapsed(now - At) })}</small>
+        )}
+      </div>
+    </li>
+  );
+}
+
+function Subject({ problem: { Service, Node, Resource } }: { readonly problem: Problem }) {
+  if (Resource !== undefined) return <b>{Resource}</b>;
+  if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
+  if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;
+  return <a href={buildHref("cluster")}>{t("cluster")}</a>;
+}
+
+function listDetails(problem: Problem): readonly string[] {
+  const { Service, Node, Count, Check, Image, MemoryBytes, ExitCode, Ready, Desired } = problem;
+  return [
+    Check,
+    Image,
+    problem.Container,
+    Service !== "" && Node !== "" && t("onNode", { node: Node }),
+    MemoryBytes !== undefined &&
+      MemoryBytes > 0 &&
+      t("limitOf", { value: formatMemory(MemoryBytes) }),
+    ExitCode !== undefined && t("exitedWith", { code: String(ExitCode) }),
+    Count > 1 && `×${Count}`,
+    Ready !== undefined && Desired !== undefined && t("readyOf", { ready: Ready, n: Desired }),
+  ].filter((detail): detail is string => typeof detail === "string" && detail !== "");
+}

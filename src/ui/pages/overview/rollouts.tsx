@@ -1,0 +1,38 @@
+import { StatusBadge } from "../../components.tsx";
+import { buildServiceHref } from "../../router.ts";
+import { formatElapsed, type MessageKey, t } from "../../text.ts";
+import type { Overview, Rollout } from "./data.ts";
+
+const STATE_NAMES = {
+  updating: "rolloutUpdating",
+  "awaiting-promotion": "rolloutAwaitsPromotion",
+  "rolling-back": "deployRollback",
+} as const satisfies Record<Rollout["State"], MessageKey>;
+
+/** Lists the updates and rollbacks in progress. */
+export function RolloutList({
+  overview: { Rollouts, Totals, Now },
+}: {
+  readonly overview: Overview;
+}) {
+  return (
+    <>
+      <ul class="panel rollouts" aria-label={t("rollouts")}>
+        {Rollouts.map(({ Service, State, StartedAt, Desired, Updated }) => (
+          <li key={Service}>
+            <StatusBadge status="none" sign="↻" word={t(STATE_NAMES[State])} />
+            <div>
+              <a href={buildServiceHref(Service)}>{Service}</a>{" "}
+              <small>{t("updatedOf", { updated: Updated, n: Desired })}</small>
+              <progress value={Updated} max={Math.max(1, Desired)} aria-label={Service} />
+            </div>
+            <small class="aside">{formatElapsed(Now - StartedAt)}</small>
+          </li>
+        ))}
+      </ul>
+      {Totals.Rollouts > Rollouts.length ? (
+        <p class="empty">{t("moreNotShown", { n: Totals.Rollouts - Rollouts.length })}</p>
+      ) : null}
+    </>
+  );
+}

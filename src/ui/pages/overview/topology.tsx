@@ -1,0 +1,235 @@
+import { useState } from "preact/hooks";
+import { FilterInput, Section, StatusBadge, ToggleGroup } from "../../components.tsx";
+import { buildHref, buildServiceHref, useQueryParam } from "../../router.ts";
+import { type HealthStatus, matchesFilter } from "../../rules.ts";
+import { formatNumber, type MessageKey, t } from "../../text.ts";
+import { getAmount, METRICS, type Metric } from "../../usage/data.ts";
+import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
+import type { OverviewNode, TaskGroup } from "./data.ts";
+import { getNodeLoad, getUtilization, type MeasuredNode } from "./load.ts";
+
+const PAGE_SIZE = 12;
+/** Limits of one node's card. The rest of its tasks are shown as a number. */
+const MAX_GROUPS = 8;
+const MAX_MARKS = 5;
+/** The number of `color-N` classes in the stylesheet. */
+const COLORS = 10;
+/** Utilization above which a bar is drawn as a warning. */
+const HIGH_UTILIZATION = 0.9;
+
+const NODE_STATES = {
+  ready: ["passing", "nodeReady"],
+  down: ["critical", "nodeDown"],
+  draining: ["warning", "nodeDraining"],
+  paused: ["warning", "nodePaused"],
+} as const satisfies Record<OverviewNode["Status"], readonly [HealthStatus, MessageKey]>;
+
+type ColorOf = (service: string) => string;
+
+/** Draws each node with its capacity, usage, reservations and tasks, one page at a time. */
+export function Topology({
+  nodes,
+  leader,
+}: {
+  readonly nodes: readonly MeasuredNode[];
+  readonly leader: string;
+}) {
+  const [filter] = useQueryParam("filter");
+  const [sort, setSort] = useQueryParam("sort");
+  const found = nodes.filter(({ Name, Tasks }) =>
+    matchesFilter(filter, [Name, ...Tasks.map(({ Service }) => Service)]),
+  );
+  const metric = METRICS.find((each) => each === sort);
+  const orders = [
+    ["", t("name")] as const,
+    ...METRICS.map((m) => [m, t(METRIC_NAMES[m])] as const),
+  ];
+  const controls = (
+    <>
+      <FilterInput about={t("filterTopology")} />
+      <ToggleGroup label={t("sortBy")} of={orders} at={metric ?? ""} onChange={setSort} />
+    </>
+  );
+  return (
+    <Section title={t("nodes")} controls={(nodes.length > PAGE_SIZE || filter !== "") && controls}>
+      {found.length === 0 ? <p class="empty">{t("nothingFound")}</p> : null}
+      <NodePages
+        key={`${filter} ${sort}`}
+        nodes={sortNodes(found, metric)}
+        leader={leader}
+        colorOf={assignColors(nodes)}
+      />
+    </Section>
+  );
+}
+
+/** Sorts by the utilization of a resource, or else puts nodes that are down first. */
+function sortNodes(
+  nodes: readonly MeasuredNode[],
+  metric: Metric | undefined,
+): readonly MeasuredNode[] {
+  const getRank = (node: MeasuredNode): number =>
+    metric === undefined
+      ? Number(node.Status === "down")
+      : (getUtilization(getNodeLoad(node, metric)) ?? -1);
+  return nodes.toSorted((a, b) => getRank(b) - getRank(a));
+}
+
+/** Gives each service the same color on every node. */
+function assignColors(nodes: readonly OverviewNode[]): ColorOf {
+  const names = new Set(nodes.flatMap(({ Tasks }) => Tasks.map(({ Service }) => Service)));
+  const positions = new Map([...names].sort().map((name, position) => [name, position]));
+  return (service) => `color-${(positions.get(service) ?? 0) % COLORS}`;
+}
+
+function NodePages({
+  nodes,
+  leader,
+  colorOf,
+}: {
+  readonly nodes: readonly MeasuredNode[];
+  readonly leader: string;
+  readonly colorOf: ColorOf;
+}) {
+  const [wantedPage, setPage] = useState(0);
+  const lastPage = Math.max(0, Math.ceil(nodes.length / PAGE_SIZE) - 1);
+  const page = Math.min(wantedPage, lastPage);
+  const start = page * PAGE_SIZE;
+  const shown = nodes.slice(start, start + PAGE_SIZE);
+  return (
+    <>
+      <div class="topology">
+        {shown.map((node) => (
+          <NodeCard key={node.Name} node={node} isLeader={node.Name === leader} colorOf={colorOf} />
+        ))}
+      </div>
+      {lastPage === 0 ? null : (
+        <p class="line pager">
+          <button type="button" disabled={page === 0} onClick={() => setPage(page - 1)}>
+            {t("previousPage")}
+          </button>
+          {t("rangeOf", { from: start + 1, to: start + shown.length, n: nodes.length })}
+          <button type="button" disabled={page === lastPage} onClick={() => setPage(page + 1)}>
+            {t("nextPage")}
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+function NodeCard({
+  node,
+  isLeader,
+  colorOf,
+}: {
+  readonly node: MeasuredNode;
+  readonly isLeader: boolean;
+  readonly colorOf: ColorOf;
+}) {
+  const [status, statusName] = NODE_STATES[node.Status];
+  const groups = node.Tasks.slice(0, MAX_GROUPS);
+  const otherTasks = node.TaskCount - groups.reduce((sum, { Count }) => sum + Count, 0);
+  return (
+    <article class="node" aria-label={node.Name}>
+      <h3>
+        <a href={buildHref("nodes", node.Name, "health-checks")}>{node.Name}</a>
+        {node.Server ? <small>{t(isLeader ? "leader" : "server")}</small> : null}
+        <StatusBadge status={status} word={t(statusName)} />
+      </h3>
+      {METRICS.map((metric) => (
+        <Meter key={metric} node={node} metric={metric} groups={groups} colorOf={colorOf} />
+      ))}
+      {node.ID === "" ? null : (
+        <ul class="task-groups" aria-label={t("tasks")}>
+          {groups.map((group) => (
+            <TaskMarks key={group.Service} group={group} color={colorOf(group.Service)} />
+          ))}
+          {otherTasks > 0 ? <li>{t("moreTasks", { n: otherTasks })}</li> : null}
+          {node.TaskCount === 0 ? <li>{t("noTasks")}</li> : null}
+        </ul>
+      )}
+    </article>
+  );
+}
+
+/** Shows a resource as two bars: its usage, and its reservations divided by service. */
+function Meter({
+  node,
+  metric,
+  groups,
+  colorOf,
+}: {
+  readonly node: MeasuredNode;
+  readonly metric: Metric;
+  readonly groups: readonly TaskGroup[];
+  readonly colorOf: ColorOf;
+}) {
+  const load = getNodeLoad(node, metric);
+  const { capacity, reserved, used } = load;
+  const toWidth = (amount: number, total: number) => ({
+    width: `${total === 0 ? 0 : Math.min(100, (100 * amount) / total)}%`,
+  });
+  const isHigh = (getUtilization(load) ?? 0) > HIGH_UTILIZATION;
+  return (
+    <dl class="meter">
+      <dt>
+        <b>{t(METRIC_NAMES[metric])}</b> {capacity === 0 ? "" : formatAmount(capacity, metric)}
+      </dt>
+      <dd>
+        <span>{t("used")}</span>
+        <span class={`bar ${used === undefined ? "missing" : ""}`}>
+          {used === undefined ? null : (
+            <span class={isHigh ? "high" : "used"} style={toWidth(used, capacity)} />
+          )}
+        </span>
+        <span>{used === undefined ? t("noData") : formatAmount(used, metric)}</span>
+      </dd>
+      {node.ID === "" ? null : (
+        <dd>
+          <span>{t("reserved")}</span>
+          <span class="bar">
+            <span class="slices" style={toWidth(reserved, capacity)}>
+              {groups
+                .filter((group) => getAmount(group, metric) > 0)
+                .map((group) => (
+                  <span
+                    key={group.Service}
+                    class={colorOf(group.Service)}
+                    style={toWidth(getAmount(group, metric), reserved)}
+                    title={`${group.Service}: ${formatAmount(getAmount(group, metric), metric)}`}
+                  />
+                ))}
+            </span>
+          </span>
+          <span>{formatAmount(reserved, metric)}</span>
+        </dd>
+      )}
+    </dl>
+  );
+}
+
+/** Draws one mark for each task of a service. A task that is not ready has a hollow mark. */
+function TaskMarks({
+  group: { Service, Count, Ready },
+  color,
+}: {
+  readonly group: TaskGroup;
+  readonly color: string;
+}) {
+  const marks = Math.min(Count, MAX_MARKS);
+  const filled = Math.floor((Ready * marks) / Count);
+  const readiness = t("readyOf", { ready: Ready, n: Count });
+  return (
+    <li>
+      <a href={buildServiceHref(Service)} title={readiness}>
+        {Array.from({ length: marks }, (_, at) => (
+          <i key={at} class={`${color} ${at < filled ? "" : "hollow"}`} />
+        ))}
+        <span>{Service}</span>
+        {Count > marks ? <small>×{formatNumber(Count)}</small> : null}
+        <span class="unseen">{readiness}</span>
+      </a>
+    </li>
+  );
+}

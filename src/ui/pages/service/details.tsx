@@ -1,0 +1,148 @@
+import { useMutation } from "../../api.ts";
+import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
+import type { HealthStatus } from "../../rules.ts";
+import { formatTime, type MessageKey, t } from "../../text.ts";
+import { getAmount, METRICS, type Resources } from "../../usage/data.ts";
+import { formatAmount } from "../../usage/format.ts";
+import { describeOwner, isReadOnly, rollBackService } from "./actions.tsx";
+import type { ServiceDetails, ServiceRoute, ServiceVolume } from "./data.ts";
+
+const MODE_NAMES = {
+  replicated: "modeReplicated",
+  global: "modeGlobal",
+  "replicated-job": "modeJob",
+  "global-job": "modeGlobalJob",
+} as const satisfies Record<ServiceDetails["Mode"], MessageKey>;
+
+const UPDATE_NAMES: Readonly<Record<string, MessageKey>> = {
+  updating: "deployUpdating",
+  paused: "deployPaused",
+  completed: "deployCompleted",
+  rollback_started: "deployRollback",
+  rollback_paused: "deployRollbackPaused",
+  rollback_completed: "deployRolledBack",
+};
+
+const ROUTE_NAMES = {
+  http: "routeHttp",
+  port: "routePort",
+  "host-port": "routeHostPort",
+  dns: "routeDns",
+} as const satisfies Record<ServiceRoute["Kind"], MessageKey>;
+
+/** Shows a service's state, owner, image and resources. */
+export function ServiceSummary({ details }: { readonly details: ServiceDetails }) {
+  const { Mode, Owner, Image, Command, Reservations, Limits, Update } = details;
+  const update = UPDATE_NAMES[Update?.State ?? ""];
+  const optional = [
+    [
+      t("command"),
+      Command.length > 0 && <code title={Command.join(" ")}>{Command.join(" ")}</code>,
+    ],
+    [t("reservedPerTask"), formatResources(Reservations)],
+    [t("limitPerTask"), formatResources(Limits)],
+    [t("lastUpdate"), update && t(update)],
+  ] as const;
+  return (
+    <PropertyList
+      of={[
+        [t("state"), <ReplicaStatus key="state" details={details} />],
+        [t("managedBy"), describeOwner(Owner)],
+        [t("mode"), t(MODE_NAMES[Mode])],
+        [t("image"), <code key="image">{Image}</code>],
+        ...optional.filter(([, value]) => value),
+      ]}
+    />
+  );
+}
+
+function ReplicaStatus({ details }: { readonly details: ServiceDetails }) {
+  const { Mode, RunningTasks: running, DesiredTasks: desired, CompletedTasks: completed } = details;
+  if (Mode.endsWith("job")) return <>{t("jobProgress", { running, completed })}</>;
+  const word = t("replicasRunning", { running, n: desired });
+  return <StatusBadge status={getReplicaStatus(running, desired)} word={word} />;
+}
+
+function getReplicaStatus(running: number, desired: number): HealthStatus {
+  if (desired === 0) return "none";
+  if (running === 0) return "critical";
+  return running < desired ? "warning" : "passing";
+}
+
+function formatResources(resources: Resources): string {
+  return METRICS.filter((metric) => getAmount(resources, metric) > 0)
+    .map((metric) => formatAmount(getAmount(resources, metric), metric))
+    .join(", ");
+}
+
+export function RouteTable({ routes }: { readonly routes: readonly ServiceRoute[] }) {
+  if (routes.length === 0) return null;
+  return (
+    <Section title={t("routes")}>
+      <Table label={t("routes")} heads={[t("address"), t("kind"), t("targetPort")]}>
+        {routes.map(({ Kind, Address, Target }) => (
+          <tr key={`${Kind} ${Address} ${Target}`}>
+            <td>
+              <code>{Address}</code>
+            </td>
+            <td>{t(ROUTE_NAMES[Kind])}</td>
+            <td>{Target}</td>
+          </tr>
+        ))}
+      </Table>
+    </Section>
+  );
+}
+
+export function VolumeTable({ volumes }: { readonly volumes: readonly ServiceVolume[] }) {
+  if (volumes.length === 0) return null;
+  return (
+    <Section title={t("volumes")}>
+      <Table label={t("volumes")} heads={[t("source"), t("kind"), t("mountPath"), t("nodes")]}>
+        {volumes.map(({ Type, Source, Target, ReadOnly, Nodes }) => (
+          <tr key={`${Source} ${Target}`}>
+            <td>{Source || "–"}</td>
+            <td>{Type}</td>
+            <td>
+              <code>{Target}</code> {ReadOnly ? <small>{t("readOnly")}</small> : null}
+            </td>
+            <td>{Nodes.join(", ") || "–"}</td>
+          </tr>
+        ))}
+      </Table>
+    </Section>
+  );
+}
+
+/** Lists the versions of a service's spec, with a button to roll back to each earlier one. */
+export function VersionTable({ details }: { readonly details: ServiceDetails }) {
+  const [run, error] = useMutation();
+  const heads = [t("version"), t("image"), t("changedFields"), t("replacedAt"), ""];
+  return (
+    <Section title={t("versions")}>
+      <Table label={t("versions")} heads={heads}>
+        {details.Versions.map(({ Number: number, Image, Changes, ReplacedAt, Unhealthy }) => (
+          <tr key={number}>
+            <td>
+              <span class="version">{number}</span>{" "}
+              {Unhealthy ? <StatusBadge status="warning" word={t("neverHealthy")} /> : null}
+            </td>
+            <td>
+              <code>{Image}</code>
+            </td>
+            <td>{Changes.join(", ") || "–"}</td>
+            <td>{ReplacedAt === null ? <b>{t("currentVersion")}</b> : formatTime(ReplacedAt)}</td>
+            <td>
+              {ReplacedAt === null || isReadOnly(details.Owner) ? null : (
+                <button type="button" onClick={() => run(() => rollBackService(details, number))}>
+                  {t("rollBackTo", { version: number })}
+                </button>
+              )}
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <ErrorMessage text={error} />
+    </Section>
+  );
+}

@@ -1,0 +1,128 @@
+import { Section, StatusBadge, Table } from "../../components.tsx";
+import { buildHref } from "../../router.ts";
+import { type HealthStatus, sortUnhealthyFirst } from "../../rules.ts";
+import { t } from "../../text.ts";
+import { METRICS, type TaskUsage, useSampledQuery } from "../../usage/data.ts";
+import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
+import type { ExplainedTask, ServiceExplanation } from "./data.ts";
+import { buildLogsHref } from "./logs.tsx";
+
+/** Maximum number of rows in each table. The page that lists all tasks has the rest. */
+const MAX_SHOWN = 25;
+/** The usage endpoint returns every running task, so larger services show only their total. */
+const MAX_MEASURED_TASKS = 500;
+const ENDED = new Set(["complete", "failed", "rejected", "orphaned", "shutdown", "remove"]);
+const FAILED = new Set(["failed", "rejected", "orphaned"]);
+
+const isCurrent = ({ state, desiredState }: ExplainedTask): boolean =>
+  !ENDED.has(state) && desiredState !== "shutdown" && desiredState !== "remove";
+
+function getTaskStatus({ state }: ExplainedTask): HealthStatus {
+  if (state === "running" || state === "complete") return "passing";
+  if (FAILED.has(state)) return "critical";
+  return state === "shutdown" ? "none" : "warning";
+}
+
+/** Lists a service's current tasks with their usage, and its ended tasks on request. */
+export function TaskTables({
+  why: { id, name, summary, tasks, omitted },
+  runningTasks,
+}: {
+  readonly why: ServiceExplanation;
+  readonly runningTasks: number;
+}) {
+  // The sort is stable, so tasks with the same status stay in slot order.
+  const current = sortUnhealthyFirst(tasks.filter(isCurrent), getTaskStatus, () => "");
+  const ended = tasks.filter((task) => !isCurrent(task));
+  const more = omitted + Math.max(0, current.length - MAX_SHOWN);
+  const table = { label: t("tasks"), service: name, tasks: current };
+  return (
+    <Section title={t("tasks")}>
+      <p class="hint-above">{summary}.</p>
+      {runningTasks > MAX_MEASURED_TASKS ? (
+        <TaskTable {...table} />
+      ) : (
+        <MeasuredTaskTable {...table} serviceId={id} />
+      )}
+      {more === 0 ? null : (
+        <p>
+          <a href={`${buildHref("all-tasks")}?filter=${encodeURIComponent(name)}`}>
+            {t("moreTasks", { n: more })}
+          </a>
+        </p>
+      )}
+      {ended.length === 0 ? null : (
+        <details>
+          <summary>{t("endedTasks")}</summary>
+          <TaskTable label={t("endedTasks")} service={name} tasks={ended} />
+        </details>
+      )}
+    </Section>
+  );
+}
+
+interface TaskTableProps {
+  readonly label: string;
+  readonly service: string;
+  readonly tasks: readonly ExplainedTask[];
+  /** If absent, the table has no usage columns. */
+  readonly samples?: readonly TaskUsage[];
+}
+
+function MeasuredTaskTable({
+  serviceId,
+  ...table
+}: TaskTableProps & { readonly serviceId: string }) {
+  const { value = [] } = useSampledQuery<readonly TaskUsage[]>(
+    `v1/usage/tasks?service=${serviceId}`,
+  );
+  return <TaskTable {...table} samples={value} />;
+}
+
+function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
+  if (tasks.length === 0) return null;
+  const metrics = samples === undefined ? [] : METRICS;
+  const usageHeads = metrics.map((metric) => t(METRIC_NAMES[metric]));
+  return (
+    <Table label={label} heads={[t("name"), t("state"), t("node"), ...usageHeads, t("reason"), ""]}>
+      {tasks.slice(0, MAX_SHOWN).map((task) => {
+        const usage = samples?.find(({ id }) => id === task.id)?.usage;
+        return (
+          <tr key={task.id}>
+            <th scope="row">{task.name}</th>
+            <td>
+              <StatusBadge status={getTaskStatus(task)} word={task.state} />
+            </td>
+            <td>{task.node || "–"}</td>
+            {metrics.map((metric) => {
+              const value = usage?.[metric];
+              return (
+                <td key={metric}>
+                  {typeof value === "number" ? formatAmount(value, metric) : "–"}
+                </td>
+              );
+            })}
+            <td class="reason">
+              <TaskReason task={task} />
+            </td>
+            <td>
+              {task.node === "" ? null : <a href={buildLogsHref(service, task.id)}>{t("logs")}</a>}
+            </td>
+          </tr>
+        );
+      })}
+    </Table>
+  );
+}
+
+/** Shows a task's explanation, and its error unless the explanation already includes it. */
+function TaskReason({ task: { text, error, remedies = [] } }: { readonly task: ExplainedTask }) {
+  const lines = [text, ...remedies, ...(text.includes(error) ? [] : [error])];
+  return (
+    <>
+      {lines.map((line) => (
+        <div key={line}>{line}</div>
+      ))}
+    </>
+  );
+}

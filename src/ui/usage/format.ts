@@ -1,0 +1,26 @@
+import { getLanguage, type MessageKey, t } from "../text.ts";
+import type { Metric } from "./data.ts";
+
+const MEMORY_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+
+export const METRIC_NAMES = { cpuCores: "cpu", memoryBytes: "memory" } as const satisfies Record<
+  Metric,
+  MessageKey
+>;
+
+/** Formats a size in binary units, as `docker stats` does. */
+export function formatMemory(bytes: number): string {
+  const exponent = Math.min(
+    MEMORY_UNITS.length - 1,
+    Math.floor(Math.log2(Math.max(1, bytes)) / 10),
+  );
+  const value = bytes / 1024 ** exponent;
+  const maximumFractionDigits = value < 100 ? 1 : 0;
+  return `${value.toLocaleString(getLanguage(), { maximumFractionDigits })} ${MEMORY_UNITS[exponent]}`;
+}
+
+/** Formats an amount of CPU or memory with its unit. */
+export function formatAmount(value: number, metric: Metric): string {
+  if (metric === "memoryBytes") return formatMemory(value);
+  return t("cores", { n: Number(value.toFixed(value < 0.1 ? 3 : value < 10 ? 2 : 0)) });
+}

@@ -1,3 +1,4 @@
+export type { Autoscaler } from "./autoscale/autoscaler.ts";
 export type { ClusterOptions } from "./bootstrap.ts";
 export { diffClusterEvents, watchClusterEvents, watchSwarmTables } from "./cluster-events.ts";
 export * from "./control/index.ts";

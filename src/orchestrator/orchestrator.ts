@@ -4,6 +4,7 @@ import { SerialQueue } from "../lib/util/serial-queue.ts";
 import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
 import { NodeAdmissionQueue } from "./admissions.ts";
 import { NetworkAttachmentManager } from "./attachments.ts";
+import { Autoscaler } from "./autoscale/autoscaler.ts";
 import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
@@ -32,6 +33,7 @@ export interface NodePorts {
 export type EngineAdapterFactory = (leader: {
   readonly context: OrchestratorContext;
   readonly ports: NodePorts;
+  readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly control: OrchestratorService["control"];
 }) => OrchestratorService["request"];
 
@@ -52,6 +54,7 @@ export function createOrchestrator(
   const requests = new SerialQueue(MAX_WAITING_REQUESTS);
   const admissions = new NodeAdmissionQueue(context, requests);
   const controllers = new Controllers(context);
+  const autoscaler = new Autoscaler(context);
   const attachments = new NetworkAttachmentManager(context, controllers);
   const reports = new StatusReportBatcher(context);
   const logs = new LogExchange(context.platform.clock);
@@ -109,9 +112,10 @@ export function createOrchestrator(
       deleteOrphanedVolumes(context, term);
       controllers.start(term);
       startKubernetesControllers(context, term);
+      autoscaler.start(term);
     },
     control,
-    request: onceReady(createEngineAdapter({ context, ports: traffic, control })),
+    request: onceReady(createEngineAdapter({ context, ports: traffic, autoscaler, control })),
     // A leader that is still catching up would treat unapplied tasks as deleted and drop their
     // reports.
     report: onceReady(async (report) => {

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // Counts visits in PostgreSQL. Usage: shop serve | migrate | check
 const { execFile } = require("node:child_process");
+const { pbkdf2 } = require("node:crypto");
 const { createServer } = require("node:http");
 const { hostname } = require("node:os");
 const { promisify } = require("node:util");
@@ -13,6 +14,8 @@ async function query(sql) {
 
 async function respond(request, response) {
   if (request.url === "/health") return response.end("ok\n");
+  if (request.url === "/work")
+    return pbkdf2("secret", "salt", 100_000, 32, "sha256", () => response.end("done\n"));
   try {
     const visit = await query("INSERT INTO visits DEFAULT VALUES RETURNING id");
     response.end(`Visit ${visit}, served by ${hostname()}\n`);

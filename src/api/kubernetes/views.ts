@@ -56,6 +56,7 @@ export const AUTOSCALER_V1_VIEW: View = {
   kind: "HorizontalPodAutoscaler",
   present(stored) {
     const cpu = asList(getPath(stored, "spec.metrics")).find(isCpuUtilization);
+    const usage = asList(getPath(stored, "status.currentMetrics")).find(isCpuMetric);
     return {
       ...stored,
       apiVersion: this.apiVersion,
@@ -66,6 +67,7 @@ export const AUTOSCALER_V1_VIEW: View = {
       status: {
         currentReplicas: 0,
         ...omitFields(asFields(stored["status"]), "currentMetrics", "conditions"),
+        currentCPUUtilizationPercentage: getPath(usage, "resource.current.averageUtilization"),
       },
     };
   },
@@ -84,9 +86,10 @@ export const AUTOSCALER_V1_VIEW: View = {
   },
 };
 
+function isCpuMetric(metric: unknown): boolean {
+  return getPath(metric, "resource.name") === "cpu";
+}
+
 function isCpuUtilization(metric: unknown): boolean {
-  return (
-    getPath(metric, "resource.name") === "cpu" &&
-    getPath(metric, "resource.target.type") === "Utilization"
-  );
+  return isCpuMetric(metric) && getPath(metric, "resource.target.type") === "Utilization";
 }

@@ -1,4 +1,11 @@
-import { type AnyObject, findPodSpec, type Kind } from "../../model/kubernetes/index.ts";
+import {
+  type AnyObject,
+  findPodSpec,
+  findSupportedMetric,
+  type HorizontalPodAutoscaler,
+  isScalableKind,
+  type Kind,
+} from "../../model/kubernetes/index.ts";
 import { asList, getPath } from "../../model/kubernetes/schema/index.ts";
 
 const USE_ACLS = "access is controlled by ACL tokens";
@@ -10,7 +17,6 @@ const INERT_KINDS: Partial<Record<Kind, string>> = {
   ClusterRoleBinding: USE_ACLS,
   Endpoints: "services route only to the pods that they select",
   EndpointSlice: "services route only to the pods that they select",
-  HorizontalPodAutoscaler: "the number of replicas does not change",
   LimitRange: "limits are neither set nor checked",
   NetworkPolicy: "traffic between pods is not restricted",
   PriorityClass: "pods are not preempted",
@@ -54,6 +60,7 @@ export function listWarnings(object: AnyObject): readonly string[] {
   const consequence = INERT_KINDS[object.kind];
   if (consequence !== undefined)
     return [`Kvorum stores this ${object.kind}, but it has no effect: ${consequence}`];
+  if (object.kind === "HorizontalPodAutoscaler") return listAutoscalerWarnings(object);
   const podPath = findPodSpec(object)?.path;
   const paths = [
     ...(INERT_FIELDS[object.kind] ?? []).map((field) => `spec.${field}`),
@@ -62,6 +69,17 @@ export function listWarnings(object: AnyObject): readonly string[] {
   const inert = paths.filter((path) => isSet(object, path.split("[].")));
   return [...inert, ...listProxyAnnotations(object)].map(
     (path) => `${path}: Kvorum stores this field, but it has no effect`,
+  );
+}
+
+function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly string[] {
+  const { kind } = spec.scaleTargetRef;
+  if (!isScalableKind(kind))
+    return [`spec.scaleTargetRef: Kvorum cannot scale a ${kind}, so this autoscaler has no effect`];
+  return (spec.metrics ?? []).flatMap((metric, at) =>
+    findSupportedMetric(metric) === undefined
+      ? `spec.metrics[${at}]: Kvorum measures only CPU and memory; with this metric, the autoscaler never scales down`
+      : [],
   );
 }
 

@@ -1,6 +1,7 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { escapeLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
+import { formatHumanDuration } from "./display.ts";
 import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
 
 /** Maximum number of task names to list when several tasks share an explanation. */
@@ -31,23 +32,37 @@ export const whyCommand: DockerCommand = {
     const about =
       port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
     const explanation = await api.object("/swarm/why", { query: about });
+    const { realClock } = await import("../../lib/platform/index.ts");
+    const lines = formatExplanation(explanation, realClock.wall());
     if (flags.string("format") === "json")
       terminal.print(JSON.stringify(explanation, undefined, 2));
-    else for (const line of formatExplanation(explanation)) terminal.print(escapeLine(line));
+    else for (const line of lines) terminal.print(escapeLine(line));
     return 0;
   },
 };
 
-function formatExplanation(explanation: JsonObject): readonly string[] {
+function formatExplanation(explanation: JsonObject, now: number): readonly string[] {
   const tasks = getArrayAt(explanation, "tasks").filter(isJsonObject);
   const omitted = getNumberAt(explanation, "omitted");
   return [
     `${getStringAt(explanation, "name")}: ${getStringAt(explanation, "summary")}`,
+    ...formatAutoscaling(explanation["autoscaling"], now),
     ...(getStringAt(explanation, "kind") === "task"
       ? tasks.flatMap(formatRemedies)
       : mergeRepeats(tasks)),
     ...(omitted === 0 ? [] : [`  … and ${omitted} more`]),
   ];
+}
+
+function formatAutoscaling(autoscaling: JsonValue | undefined, now: number): readonly string[] {
+  if (!isJsonObject(autoscaling)) return [];
+  const bounds = `${getNumberAt(autoscaling, "min")} to ${getNumberAt(autoscaling, "max")}`;
+  const decision = `  Autoscaling (${bounds}): ${getStringAt(autoscaling, "summary")}`;
+  const change = autoscaling["lastChange"];
+  if (!isJsonObject(change)) return [decision];
+  const step = `from ${getNumberAt(change, "from")} to ${getNumberAt(change, "to")}`;
+  const age = formatHumanDuration(now - getNumberAt(change, "at")).toLowerCase();
+  return [decision, `    Scaled ${step}, ${age} ago: ${getStringAt(change, "reason")}`];
 }
 
 /**

@@ -1,3 +1,4 @@
+export * from "./autoscaling.ts";
 export * from "./cluster.ts";
 export type * from "./failure.ts";
 export * from "./host-access.ts";

@@ -1,3 +1,4 @@
+import type { HorizontalPodAutoscaler } from "./autoscaling.ts";
 import type {
   ConfigMap,
   Event,
@@ -99,6 +100,7 @@ type TypedObject =
   | EndpointSlice
   | Endpoints
   | Event
+  | HorizontalPodAutoscaler
   | Ingress
   | IngressClass
   | Job

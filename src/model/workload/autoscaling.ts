@@ -1,5 +1,5 @@
 import { parseByteSize } from "../../lib/util/byte-size.ts";
-import type { ParsedLabel } from "./service-options.ts";
+import type { ParsedLabel } from "./common.ts";
 import type { TaskSpec } from "./spec.ts";
 
 export type ScalingResource = "cpu" | "memory";

@@ -1,5 +1,6 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { parseCpuTarget, parseMemoryTarget, type UsageTarget } from "./autoscaling.ts";
+import type { ParsedLabel } from "./common.ts";
 import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
 import type { Labels } from "./spec.ts";
 
@@ -66,9 +67,6 @@ export interface ServiceOptions {
   /** How long usage must stay low before the autoscaler removes replicas. */
   readonly autoscaleWindowMs?: number;
 }
-
-/** A label's value, or the reason why it is invalid. */
-export type ParsedLabel<T> = { readonly value: T } | { readonly error: string };
 
 /** Bounds the history that the leader holds in memory for each autoscaled service. */
 const MAX_AUTOSCALE_WINDOW_MS = 86_400_000;

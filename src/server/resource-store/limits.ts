@@ -18,3 +18,6 @@ export const MAX_ANNOTATION_BYTES = 256 * 1024;
 export const MAX_WRITE_ATTEMPTS = 16;
 export const FIRST_NODE_PORT = 30_000;
 export const LAST_NODE_PORT = 32_767;
+/** Maximum stabilization window and policy period of an autoscaler, as in Kubernetes. */
+export const MAX_HPA_WINDOW_SECONDS = 3600;
+export const MAX_HPA_PERIOD_SECONDS = 1800;

@@ -6,7 +6,7 @@ import type {
   EngineRequest,
   EngineResponse,
 } from "../../../model/index.ts";
-import type { NodePorts } from "../../../orchestrator/index.ts";
+import type { Autoscaler, NodePorts } from "../../../orchestrator/index.ts";
 import { badRequest } from "../../../orchestrator/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
@@ -28,6 +28,7 @@ export interface ReadContext extends RoutedRequest {
   /** Snapshot of all objects at the start of the request. */
   readonly view: SwarmView;
   readonly ports: NodePorts;
+  readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly taskCounts: TaskCounts;
 }
 

@@ -49,14 +49,14 @@ export async function sendSwarmRequest(
 /**
  * Creates the leader's handler for read requests, and for write requests that older agents forward.
  */
-export const createEngineAdapter: EngineAdapterFactory = ({ context, ports, control }) => {
+export const createEngineAdapter: EngineAdapterFactory = ({ control, ...leader }) => {
   const taskCounts = new TaskCounts();
   return async (request, checkHost) => {
     if (request.method !== "GET")
       return handleWrite(request, (method, fields) => control(method, fields, checkHost));
     try {
       const { handler, ...route } = findRoute(READ_ROUTES, request);
-      return await handler({ ...route, context, ports, taskCounts, view: context.view() });
+      return await handler({ ...route, ...leader, taskCounts, view: leader.context.view() });
     } catch (error) {
       return toRejectionResponse(error);
     }

@@ -51,7 +51,9 @@ export const handleExplainRequest: ReadHandler = async (call) => {
   );
   if (subject.kind !== "service") return buildResponse(200, explained);
   const more = [...describeNextRun(call, subject.row), ...describeClosedPorts(call, subject.row)];
-  return buildResponse(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
+  const summary = [explained.summary, ...more].join("; ");
+  const autoscaling = call.autoscaler?.explain(subject.row);
+  return buildResponse(200, { ...explained, summary, ...(autoscaling && { autoscaling }) });
 };
 
 function describeNextRun({ context }: ReadContext, service: ServiceRow): readonly string[] {

@@ -1,5 +1,13 @@
-import { type Job, type Kind, type ObjectOf, parseTime } from "../../../model/kubernetes/index.ts";
-import { asFields, asList, getPath } from "../../../model/kubernetes/schema/index.ts";
+import {
+  type HpaMetric,
+  type HpaStatus,
+  type Job,
+  type Kind,
+  listHpaMetrics,
+  type ObjectOf,
+  parseTime,
+} from "../../../model/kubernetes/index.ts";
+import { asFields, getPath } from "../../../model/kubernetes/schema/index.ts";
 import {
   AGE,
   abbreviate,
@@ -109,8 +117,11 @@ export const WORKLOAD_COLUMNS: ColumnsByKind = {
       const { kind, name } = asFields(getPath(object, "spec.scaleTargetRef"));
       return `${kind}/${name}`;
     }),
-    column("Targets", (object) =>
-      abbreviate(asList(getPath(object, "spec.metrics")).map(describeMetric), NONE),
+    column("Targets", ({ spec, status }) =>
+      abbreviate(
+        listHpaMetrics(spec).map((metric) => describeMetric(metric, status)),
+        NONE,
+      ),
     ),
     column("MinPods", field("spec.minReplicas", 1)),
     column("MaxPods", field("spec.maxReplicas", 0)),
@@ -132,11 +143,17 @@ function describeCompletions({ spec: { completions, parallelism = 1 }, status }:
   return `${status?.succeeded ?? 0}/${total}`;
 }
 
-function describeMetric(metric: unknown): string {
+function describeMetric(metric: HpaMetric, status: HpaStatus | undefined): string {
   const [source] = Object.values(asFields(metric)).filter((value) => typeof value === "object");
   const { averageUtilization, averageValue, value } = asFields(getPath(source, "target"));
   const target =
     averageUtilization === undefined ? (averageValue ?? value) : `${averageUtilization}%`;
   const name = getPath(source, "name");
-  return `${name === undefined ? "" : `${name}: `}<unknown>/${target}`;
+  const current = status?.currentMetrics
+    ?.map(({ resource, containerResource }) => resource ?? containerResource)
+    .find((one) => one?.name === name && one?.container === getPath(source, "container"))?.current;
+  const percent =
+    current?.averageUtilization === undefined ? undefined : `${current.averageUtilization}%`;
+  const usage = averageUtilization === undefined ? current?.averageValue : percent;
+  return `${name === undefined ? "" : `${name}: `}${usage ?? "<unknown>"}/${target}`;
 }

@@ -1,3 +1,4 @@
+import { DEFAULT_HPA_METRIC } from "../index.ts";
 import { decodeObject } from "./decode.ts";
 import { asFields, asList, type Fields, getPath, isFields, omitFields } from "./fields.ts";
 import { getChildType, type StructType, type ValueType } from "./table.ts";
@@ -76,7 +77,8 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
       successfulJobsHistoryLimit: 3,
       failedJobsHistoryLimit: 1,
     }),
-    HorizontalPodAutoscalerSpec: withDefaults({ minReplicas: 1 }),
+    HorizontalPodAutoscalerSpec: withDefaults({ minReplicas: 1, metrics: [DEFAULT_HPA_METRIC] }),
+    HorizontalPodAutoscalerBehavior: defaultScalingBehavior,
 
     ServiceSpec: defaultServiceSpec,
     ServicePort: (port) => ({ targetPort: port["port"], ...port }),
@@ -226,5 +228,19 @@ function defaultSecret(secret: Fields): Fields {
     type: "Opaque",
     ...omitFields(secret, "stringData"),
     ...(encoded.length > 0 && { data }),
+  };
+}
+
+function defaultScalingBehavior({ scaleUp, scaleDown }: Fields): Fields {
+  const percent = { type: "Percent", value: 100, periodSeconds: 15 };
+  const pods = { type: "Pods", value: 4, periodSeconds: 15 };
+  return {
+    scaleUp: {
+      stabilizationWindowSeconds: 0,
+      selectPolicy: "Max",
+      policies: [pods, percent],
+      ...asFields(scaleUp),
+    },
+    scaleDown: { selectPolicy: "Max", policies: [percent], ...asFields(scaleDown) },
   };
 }

@@ -1,5 +1,6 @@
 import type { AnyObject, Kind, ObjectOf } from "../../../model/kubernetes/index.ts";
 import { type FieldError, getKindType, getPath } from "../../../model/kubernetes/schema/index.ts";
+import { validateAutoscaler } from "./autoscaling.ts";
 import { FieldChecker } from "./checker.ts";
 import { validateMetadata, validateSchema } from "./common.ts";
 import { validateClaim, validateConfigMap, validateSecret } from "./data.ts";
@@ -38,6 +39,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<ObjectOf<K>> } = {
   DaemonSet: validateDaemonSet,
   Deployment: validateDeployment,
   EndpointSlice: withImmutable("addressType"),
+  HorizontalPodAutoscaler: validateAutoscaler,
   Ingress: validateIngress,
   IngressClass: withImmutable("spec.controller"),
   Job: validateJob,

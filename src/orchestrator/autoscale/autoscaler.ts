@@ -1,0 +1,64 @@
+import { pause } from "../../lib/platform/index.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import {
+  type AutoscalingExplanation,
+  listResources,
+  SERVICE_OPTION_LABELS,
+  type ServiceRow,
+} from "../../model/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { diffRows } from "../kubernetes/owned-rows.ts";
+import { Waker } from "../waker.ts";
+import type { AutoscaleController } from "./controller.ts";
+import { AUTOSCALE_INTERVAL_MS } from "./limits.ts";
+
+/** Runs the autoscale controller while anything autoscales. Otherwise it sets no timer. */
+export class Autoscaler {
+  readonly #context: OrchestratorContext;
+  #controller: AutoscaleController | undefined;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  /** Returns the latest decision for a service, or `undefined` if it does not autoscale. */
+  explain(service: ServiceRow): AutoscalingExplanation | undefined {
+    return this.#controller?.explain(service);
+  }
+
+  start(term: Scope): void {
+    this.#controller = undefined;
+    term.spawn("autoscaler", (signal) => this.#run(signal));
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context.platform;
+    const wake = new Waker(clock);
+    signal.addEventListener("abort", wake.call);
+    const labeled = new Set<string>();
+    let previous: SwarmView["services"] | undefined;
+    while (!signal.aborted) {
+      const { services, resources } = this.#context.view();
+      for (const { key, after } of diffRows(previous, services)) {
+        if (after?.spec.Labels[SERVICE_OPTION_LABELS.autoscaleMax] === undefined)
+          labeled.delete(key);
+        else labeled.add(key);
+      }
+      previous = services;
+      if (labeled.size === 0 && listResources(resources, "HorizontalPodAutoscaler").length === 0) {
+        this.#controller = undefined;
+        using _store = this.#context.onceChanged(wake.call, ["services", "resources"]);
+        await wake.sleep(Number.POSITIVE_INFINITY);
+        continue;
+      }
+      if (this.#controller === undefined) {
+        const { AutoscaleController } = await import("./controller.ts");
+        if (signal.aborted) return;
+        this.#controller = new AutoscaleController(this.#context);
+      }
+      await this.#controller.reconcile([...labeled], signal);
+      await pause(clock, AUTOSCALE_INTERVAL_MS, signal);
+    }
+  }
+}

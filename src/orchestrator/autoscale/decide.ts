@@ -1,0 +1,99 @@
+import { limitRate, type ScalingHistory, stabilize } from "./history.ts";
+import type { ScalingPolicy } from "./policy.ts";
+import { type MetricReading, recommendReplicas, type TaskObservation } from "./recommend.ts";
+
+export interface ScalingInput {
+  readonly policy: ScalingPolicy;
+  readonly current: number;
+  readonly tasks: readonly TaskObservation[];
+  /**
+   * `rollout` prevents scaling down. `paused` also prevents scaling up, because new tasks would run
+   * a version that has failed or is not promoted. `conflict` prevents every change.
+   */
+  readonly obstacle: "rollout" | "paused" | "conflict" | undefined;
+  readonly history: ScalingHistory;
+  /** Monotonic time in milliseconds. */
+  readonly now: number;
+}
+
+/** What keeps the count from following the metrics. */
+export type ScalingConstraint =
+  | NonNullable<ScalingInput["obstacle"]>
+  | "off"
+  | "unsupported"
+  | "min"
+  | "max"
+  | "window"
+  | "rate"
+  | "disabled";
+
+export interface ScalingDecision {
+  readonly current: number;
+  /** The count to set. */
+  readonly replicas: number;
+  /** The count to record in the history. It ignores windows and rates. */
+  readonly recommended: number;
+  readonly readings: readonly MetricReading[];
+  /** The reading that needs the most replicas. Absent if the metrics played no part. */
+  readonly deciding?: MetricReading | undefined;
+  readonly constraint?: ScalingConstraint;
+  /** For the constraint `window`: the remaining time until the count may change. */
+  readonly waitMs?: number;
+}
+
+/** Decides the replica count of a service, following the algorithm of Kubernetes' autoscaler. */
+export function decideReplicas(input: ScalingInput): ScalingDecision {
+  const { policy, current, tasks, obstacle } = input;
+  const readings = policy.metrics.map((metric) =>
+    recommendReplicas(metric, policy, current, tasks),
+  );
+  const settle = (replicas: number, constraint: ScalingConstraint): ScalingDecision => ({
+    current,
+    replicas,
+    recommended: replicas,
+    readings,
+    constraint,
+  });
+  if (obstacle === "conflict") return settle(current, obstacle);
+  if (current === 0) return settle(0, "off");
+  if (current < policy.min) return settle(policy.min, "min");
+  if (current > policy.max) return settle(policy.max, "max");
+  const [deciding] = readings.toSorted((a, b) => b.replicas - a.replicas);
+  if (deciding === undefined) return settle(current, "unsupported");
+
+  const wanted = Math.min(Math.max(deciding.replicas, policy.min), policy.max);
+  const blocker = findBlocker(input, wanted);
+  if (blocker !== undefined) return { ...settle(current, blocker), deciding };
+  const bound = deciding.replicas < wanted ? "min" : "max";
+  return {
+    current,
+    recommended: wanted,
+    readings,
+    deciding,
+    ...(deciding.replicas !== wanted && { constraint: bound }),
+    ...dampen(input, wanted),
+  };
+}
+
+function findBlocker(
+  { policy, current, obstacle }: ScalingInput,
+  wanted: number,
+): ScalingConstraint | undefined {
+  if (wanted > current) return obstacle === "paused" ? obstacle : undefined;
+  if (wanted === current) return undefined;
+  return policy.unsupportedMetrics.length > 0 ? "unsupported" : obstacle;
+}
+
+/** Applies the stabilization window and then the rates. */
+function dampen(
+  { policy, current, history, now }: ScalingInput,
+  wanted: number,
+): Pick<ScalingDecision, "replicas" | "constraint" | "waitMs"> {
+  if (wanted === current) return { replicas: current };
+  const rules = wanted > current ? policy.up : policy.down;
+  const stable = stabilize(history, policy, { current, wanted, now });
+  const replicas = limitRate(history, rules, { current, wanted: stable.replicas, now });
+  if (rules.select === "disabled") return { replicas, constraint: "disabled" };
+  if (replicas !== stable.replicas) return { replicas, constraint: "rate" };
+  return replicas === wanted ? { replicas } : { ...stable, constraint: "window" };
+}

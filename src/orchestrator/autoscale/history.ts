@@ -1,0 +1,91 @@
+import { MIN_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
+import type { ScalingPolicy, ScalingRate, ScalingRules } from "./policy.ts";
+
+/** The recent past of one autoscaler, oldest first. Times are monotonic milliseconds. */
+export interface ScalingHistory {
+  /** Consecutive equal recommendations are merged into one entry with the latest time. */
+  readonly recommendations: readonly { readonly at: number; readonly replicas: number }[];
+  readonly changes: readonly { readonly at: number; readonly delta: number }[];
+}
+
+/**
+ * Starts a history with the current count as its first recommendation. A new leader therefore
+ * observes a whole window before it scales down.
+ */
+export function startHistory(replicas: number, now: number): ScalingHistory {
+  return { recommendations: [{ at: now, replicas }], changes: [] };
+}
+
+export function recordRecommendation(
+  history: ScalingHistory,
+  policy: ScalingPolicy,
+  replicas: number,
+  now: number,
+): ScalingHistory {
+  const retainMs = Math.max(policy.up.windowMs, getDownWindowMs(policy));
+  const recent = history.recommendations.filter(({ at }) => now - at < retainMs);
+  if (recent.at(-1)?.replicas === replicas) recent.pop();
+  return { ...history, recommendations: [...recent, { at: now, replicas }] };
+}
+
+/** Records that the replica count has changed by `delta`. */
+export function recordChange(
+  history: ScalingHistory,
+  { up, down }: ScalingPolicy,
+  delta: number,
+  now: number,
+): ScalingHistory {
+  const retainMs = Math.max(...[...up.rates, ...down.rates].map(({ periodMs }) => periodMs));
+  const recent = history.changes.filter(({ at }) => now - at < retainMs);
+  return { ...history, changes: [...recent, { at: now, delta }] };
+}
+
+/**
+ * Returns the count nearest to `wanted` that all recommendations in the window agree with, and the
+ * time until they allow any change in that direction.
+ */
+export function stabilize(
+  { recommendations }: ScalingHistory,
+  policy: ScalingPolicy,
+  { current, wanted, now }: ScalingStep,
+): { readonly replicas: number; readonly waitMs: number } {
+  const sign = Math.sign(wanted - current);
+  const windowMs = sign > 0 ? policy.up.windowMs : getDownWindowMs(policy);
+  let distance = Math.abs(wanted - current);
+  let waitMs = 0;
+  for (const { at, replicas } of recommendations) {
+    if (now - at >= windowMs) continue;
+    const agreed = Math.max(0, sign * (replicas - current));
+    distance = Math.min(distance, agreed);
+    if (agreed === 0) waitMs = at + windowMs - now;
+  }
+  return { replicas: current + sign * distance, waitMs };
+}
+
+export interface ScalingStep {
+  readonly current: number;
+  readonly wanted: number;
+  readonly now: number;
+}
+
+/** Returns the count nearest to `wanted` that the rates allow, given the recent changes. */
+export function limitRate(
+  { changes }: ScalingHistory,
+  { rates, select }: ScalingRules,
+  { current, wanted, now }: ScalingStep,
+): number {
+  if (select === "disabled") return current;
+  const sign = Math.sign(wanted - current);
+  const getAllowance = ({ unit, value, periodMs }: ScalingRate): number => {
+    const recent = changes.filter(({ at }) => now - at < periodMs);
+    const changed = recent.reduce((sum, { delta }) => sum + delta, 0);
+    const allowed = unit === "replicas" ? value : Math.ceil(((current - changed) * value) / 100);
+    return Math.max(0, allowed - sign * changed);
+  };
+  const allowance = Math[select](...rates.map(getAllowance));
+  return current + sign * Math.min(allowance, Math.abs(wanted - current));
+}
+
+function getDownWindowMs({ down }: ScalingPolicy): number {
+  return Math.max(down.windowMs, MIN_SCALE_DOWN_WINDOW_MS);
+}

@@ -1,0 +1,61 @@
+import {
+  DEFAULT_SCALING_TOLERANCE,
+  type ScalingResource,
+  type UsageTarget,
+} from "../../model/index.ts";
+import { DEFAULT_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
+
+/** The settings of an autoscaler, from a service's labels or a HorizontalPodAutoscaler. */
+export interface ScalingPolicy {
+  readonly min: number;
+  readonly max: number;
+  readonly metrics: readonly ScalingMetric[];
+  /** Names of metrics that cannot be measured. Like missing data, they prevent scaling down. */
+  readonly unsupportedMetrics: readonly string[];
+  readonly up: ScalingRules;
+  readonly down: ScalingRules;
+}
+
+export interface ScalingMetric {
+  readonly resource: ScalingResource;
+  /** Measures one container instead of the whole task. */
+  readonly container?: string | undefined;
+  readonly target: UsageTarget;
+  /** The amount per task, in cores or bytes, that percentages refer to. */
+  readonly base: { readonly name: string; readonly amount: number } | undefined;
+}
+
+/** The rules for one direction of scaling. */
+export interface ScalingRules {
+  /** The count changes only as far as all recommendations in this window agree. */
+  readonly windowMs: number;
+  /** The fraction by which usage must differ from the target. */
+  readonly tolerance: number;
+  readonly rates: readonly ScalingRate[];
+  /** Whether the rate that allows the largest or the smallest change applies. */
+  readonly select: "max" | "min" | "disabled";
+}
+
+export interface ScalingRate {
+  readonly unit: "replicas" | "percent";
+  readonly value: number;
+  readonly periodMs: number;
+}
+
+/** Kubernetes' default: every 15 seconds, double the count or add four replicas. */
+export const DEFAULT_UP_RULES: ScalingRules = {
+  windowMs: 0,
+  tolerance: DEFAULT_SCALING_TOLERANCE,
+  rates: [
+    { unit: "replicas", value: 4, periodMs: 15_000 },
+    { unit: "percent", value: 100, periodMs: 15_000 },
+  ],
+  select: "max",
+};
+
+export const DEFAULT_DOWN_RULES: ScalingRules = {
+  windowMs: DEFAULT_SCALE_DOWN_WINDOW_MS,
+  tolerance: DEFAULT_SCALING_TOLERANCE,
+  rates: [{ unit: "percent", value: 100, periodMs: 15_000 }],
+  select: "max",
+};

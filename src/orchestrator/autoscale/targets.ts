@@ -1,0 +1,44 @@
+import {
+  findUsageBase,
+  getServiceOptions,
+  type ServiceRow,
+  type SwarmChange,
+} from "../../model/index.ts";
+import type { ScalingDecision } from "./decide.ts";
+import { SERVICE_SCALE_UP_WINDOW_MS } from "./limits.ts";
+import { DEFAULT_DOWN_RULES, DEFAULT_UP_RULES, type ScalingPolicy } from "./policy.ts";
+
+/** A service to scale, with the settings that its front end provides. */
+export interface ScalingTarget {
+  readonly service: ServiceRow;
+  readonly replicas: number;
+  readonly policy: ScalingPolicy;
+  /** True if another autoscaler has the same target. */
+  readonly hasConflict?: boolean;
+  /** Returns changes to the front end's own objects, which are written with the service. */
+  listChanges?(decision: ScalingDecision): readonly SwarmChange[];
+}
+
+/** Returns the target that a service's labels define, or `undefined` if it does not autoscale. */
+export function readServiceTarget(service: ServiceRow | undefined): ScalingTarget | undefined {
+  if (service === undefined) return undefined;
+  const { Labels, Mode, TaskTemplate } = service.spec;
+  const options = getServiceOptions(Labels);
+  const { autoscaleMin: min = 1, autoscaleMax: max } = options;
+  if (max === undefined || Mode.Replicated === undefined) return undefined;
+  const targets = { cpu: options.autoscaleCpu, memory: options.autoscaleMemory };
+  const metrics = (["cpu", "memory"] as const).flatMap((resource) => {
+    const target = targets[resource];
+    return target ? [{ resource, target, base: findUsageBase(TaskTemplate, resource) }] : [];
+  });
+  // Earlier versions stored these labels without validating them.
+  if (metrics.length === 0 || min > max) return undefined;
+  const { autoscaleWindowMs: windowMs = DEFAULT_DOWN_RULES.windowMs } = options;
+  const up = { ...DEFAULT_UP_RULES, windowMs: SERVICE_SCALE_UP_WINDOW_MS };
+  const down = { ...DEFAULT_DOWN_RULES, windowMs };
+  return {
+    service,
+    replicas: Mode.Replicated.Replicas ?? 1,
+    policy: { min, max, metrics, unsupportedMetrics: [], up, down },
+  };
+}

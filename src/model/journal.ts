@@ -25,6 +25,30 @@ export type JournalPayload =
       readonly service: string;
       readonly change: DeploymentChange;
       readonly message: string;
+      /** The error of the task that made the update pause or roll back. */
+      readonly cause?: string;
+    }
+  /** The number of replicas changed. `message` is the autoscaler's reason. */
+  | {
+      readonly kind: "scale";
+      readonly service: string;
+      readonly from: number;
+      readonly to: number;
+      readonly isAutomatic: boolean;
+      readonly message: string;
+    }
+  /** A task failed, or one of its containers did. */
+  | {
+      readonly kind: "task";
+      readonly service: string;
+      readonly specIndex: number;
+      readonly change: "failed" | "out-of-memory" | "rejected" | "unhealthy";
+      readonly taskId: string;
+      /** The node's name, or its ID if the node is unknown. */
+      readonly node: string;
+      readonly container: string;
+      readonly exitCode: number | undefined;
+      readonly message: string;
     }
   | KeyJournalPayload
   /** The entire state was restored from a snapshot. */
@@ -64,9 +88,16 @@ export const JOURNAL_EVENT_KINDS = [
   "suspicion",
   "check",
   "deployment",
+  "scale",
+  "task",
   "key",
   "restore",
 ] as const satisfies readonly JournalPayload["kind"][];
+
+/** Reports whether an event is about a service. Service names are case-insensitive. */
+export function isEventOfService(what: JournalPayload, service: string): boolean {
+  return "service" in what && what.service.toLowerCase() === service.toLowerCase();
+}
 
 export interface JournalEvent {
   /** Sequence number, starting at 1, in the order in which the server observed the events. */
@@ -74,6 +105,8 @@ export interface JournalEvent {
   /** Unix time in milliseconds. */
   readonly at: number;
   readonly what: JournalPayload;
+  /** Set if this event replaces earlier occurrences. `count` includes all of them. */
+  readonly merged?: { readonly count: number; readonly firstId: number; readonly firstAt: number };
 }
 
 /** Parameters for reading a journal. */
@@ -93,6 +126,13 @@ export interface JournalRequest {
    */
   readonly key: ByteString | undefined;
   readonly values: boolean;
+  /** Restricts events to those about this service, ignoring case. */
+  readonly service?: string | undefined;
+  /**
+   * Requests `scale` and `task` events and the cause of a failed update. Agents of earlier versions
+   * cannot handle these, and in a restricted swarm only administrators may read them.
+   */
+  readonly workloads?: boolean | undefined;
   /** How long to wait for a new event if there are none. */
   readonly waitMs: number;
 }

@@ -543,6 +543,8 @@ export const RPC_METHODS = {
       kinds: list(oneOf<JournalPayload["kind"]>(...JOURNAL_EVENT_KINDS)),
       key: optional(byteString),
       values: flag,
+      service: optional(text),
+      workloads: optional(flag),
       waitMs: finite,
       options: writeOptionsSchema,
     },

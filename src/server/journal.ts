@@ -1,5 +1,10 @@
 import { unreachable } from "../lib/util/assert.ts";
-import type { JournalPage, JournalPayload, MethodRequest } from "../model/index.ts";
+import {
+  findRolloutFailure,
+  type JournalPage,
+  type JournalPayload,
+  type MethodRequest,
+} from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
@@ -22,9 +27,10 @@ export function createServerJournal({
  * log.
  */
 export function recordJournalEvents(
-  { raft, journal, settings }: ServerContext,
+  context: ServerContext,
   { hub, members }: Pick<ServerOptions, "hub" | "members">,
 ): Disposable {
+  const { raft, journal, settings } = context;
   const initialLastIndex = raft.status().lastLogIndex;
   let isReplayDone = initialLastIndex === 0;
   let known = { name: "", term: 0 };
@@ -44,7 +50,7 @@ export function recordJournalEvents(
       for (const event of events) {
         if (event.kind === "restored") journal.record({ kind: "restore" });
         else if (event.kind === "happened" && isReplayDone)
-          journal.record(settings.journalValues === false ? withoutValues(event.what) : event.what);
+          journal.record(prepareEvent(context, event.what));
       }
     }),
   ];
@@ -55,8 +61,25 @@ export function recordJournalEvents(
   };
 }
 
-function withoutValues(what: JournalPayload): JournalPayload {
-  return what.kind === "key" ? { ...what, value: undefined, before: undefined } : what;
+/** Adds the details that come from other rows, and removes values that must not be retained. */
+function prepareEvent({ state, settings }: ServerContext, what: JournalPayload): JournalPayload {
+  switch (what.kind) {
+    case "key":
+      return settings.journalValues === false
+        ? { ...what, value: undefined, before: undefined }
+        : what;
+    case "task":
+      return { ...what, node: state.swarm.view().nodes.get(what.node)?.agentName || what.node };
+    case "deployment": {
+      if (what.change !== "paused" && !what.change.startsWith("rollback")) return what;
+      const view = state.swarm.view();
+      const service = view.services.get(view.idOf("services", what.service) ?? "");
+      const failure = service && findRolloutFailure(service, view.tasksOfService(service.id));
+      return failure === undefined ? what : { ...what, cause: failure.message };
+    }
+    default:
+      return what;
+  }
 }
 
 /**
@@ -135,6 +158,8 @@ export function canReadJournalEvent(
     case "leader":
     case "election":
     case "deployment":
+    case "scale":
+    case "task":
     case "restore":
       return authorizer.allowsGlobal("operator", "read");
     default:

@@ -1,8 +1,9 @@
-import type {
-  JournalEvent,
-  JournalPage,
-  JournalPayload,
-  JournalRequest,
+import {
+  isEventOfService,
+  type JournalEvent,
+  type JournalPage,
+  type JournalPayload,
+  type JournalRequest,
 } from "../../model/index.ts";
 import { KeyEventRingBuffer } from "./key-ring.ts";
 import { MAX_BUFFER_BYTES, MAX_BUFFER_EVENTS } from "./limits.ts";
@@ -43,20 +44,24 @@ export class Journal {
    * Returns the events that match the request and pass `isVisible`. Includes values only if
    * requested.
    */
-  read(
-    { journal, after, limit, kinds, key, values }: JournalRequest,
-    isVisible: (what: JournalPayload) => boolean,
-  ): JournalPage {
+  read(request: JournalRequest, isVisible: (what: JournalPayload) => boolean): JournalPage {
+    const { journal, after, limit, kinds, key, values, service } = request;
     const isSameJournal = journal === "" || journal === this.id;
     const from = isSameJournal ? after : 0;
-    const isWanted = ({ what }: JournalEvent): boolean =>
-      (kinds.length === 0 || kinds.includes(what.kind)) &&
-      (key === undefined || affectsKey(what, key, values)) &&
-      isVisible(what);
-    const wantsKeys = kinds.length === 0 || kinds.includes("key");
+    const select = (event: JournalEvent): JournalEvent | undefined => {
+      const what = adaptToReader(event.what, request);
+      const isWanted =
+        what !== undefined &&
+        includesKind(kinds, what.kind) &&
+        (key === undefined || affectsKey(what, key, values)) &&
+        (service === undefined || isEventOfService(what, service)) &&
+        isVisible(what);
+      return isWanted ? { ...event, what } : undefined;
+    };
+    const wantsKeys = service === undefined && includesKind(kinds, "key");
     const wantsOthers = kinds.some((kind) => kind !== "key") || kinds.length === 0;
     const buffers = [...(wantsKeys ? [this.#keys] : []), ...(wantsOthers ? [this.#others] : [])];
-    const found = buffers.flatMap((buffer) => findNewest(buffer, { after: from, limit, isWanted }));
+    const found = buffers.flatMap((buffer) => findNewest(buffer, { after: from, limit, select }));
     const events = found.sort((a, b) => a.id - b.id).slice(-limit);
     return {
       journal: this.id,
@@ -87,19 +92,39 @@ function findNewest(
   {
     after,
     limit,
-    isWanted,
+    select,
   }: {
     readonly after: number;
     readonly limit: number;
-    readonly isWanted: (event: JournalEvent) => boolean;
+    readonly select: (event: JournalEvent) => JournalEvent | undefined;
   },
 ): JournalEvent[] {
   const found: JournalEvent[] = [];
   for (const event of buffer) {
     if (event.id <= after || found.length === limit) break;
-    if (isWanted(event)) found.push(event);
+    const selected = select(event);
+    if (selected !== undefined) found.push(selected);
   }
   return found;
+}
+
+function includesKind(kinds: JournalRequest["kinds"], kind: JournalPayload["kind"]): boolean {
+  return kinds.length === 0 || kinds.includes(kind);
+}
+
+/**
+ * Returns the event in the form that a reader can handle, or `undefined` if there is none. A reader
+ * that does not receive `scale` events sees scaling as a change of the service.
+ */
+function adaptToReader(
+  what: JournalPayload,
+  { kinds, workloads = false }: JournalRequest,
+): JournalPayload | undefined {
+  if (what.kind === "scale" && !(workloads && includesKind(kinds, "scale")))
+    return { kind: "deployment", service: what.service, change: "changed", message: "" };
+  if (workloads) return what;
+  if (what.kind === "deployment" && what.cause !== undefined) return { ...what, cause: "" };
+  return what.kind === "task" ? undefined : what;
 }
 
 /**

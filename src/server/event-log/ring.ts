@@ -1,11 +1,18 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { JournalEvent } from "../../model/index.ts";
+import { MERGE_WINDOW_MS } from "./limits.ts";
+import { getRepeatKey } from "./repeats.ts";
 
-/** A queue, bounded in both length and bytes, that drops its oldest events for newer ones. */
+/**
+ * A queue, bounded in both length and bytes, that drops its oldest events for newer ones. A repeat
+ * replaces its earlier occurrence and moves to the end, so that followers receive it.
+ */
 export class JournalEventBuffer {
   readonly #maxLength: number;
   readonly #maxBytes: number;
-  readonly #events: JournalEvent[] = [];
+  /** Ordered from oldest to newest. */
+  readonly #events = new Set<JournalEvent>();
+  readonly #latestByRepeatKey = new Map<string, JournalEvent>();
   #bytes = 0;
   /** ID of the last evicted event, or 0 if none was evicted. */
   dropped = 0;
@@ -16,18 +23,36 @@ export class JournalEventBuffer {
   }
 
   push(event: JournalEvent): void {
-    this.#events.push(event);
-    this.#bytes += estimateSize(event);
-    while (this.#events.length > this.#maxLength || this.#bytes > this.#maxBytes) {
-      const oldest = this.#events.shift();
-      if (oldest === undefined) return;
-      this.#bytes -= estimateSize(oldest);
+    const key = getRepeatKey(event.what);
+    const earlier = key === undefined ? undefined : this.#latestByRepeatKey.get(key);
+    const isRepeat = earlier !== undefined && event.at - earlier.at < MERGE_WINDOW_MS;
+    if (isRepeat) this.#remove(earlier);
+    const stored = isRepeat ? mergeRepeat(earlier, event) : event;
+    this.#events.add(stored);
+    this.#bytes += estimateSize(stored);
+    if (key !== undefined) this.#latestByRepeatKey.set(key, stored);
+    for (const oldest of this.#events) {
+      if (this.#events.size <= this.#maxLength && this.#bytes <= this.#maxBytes) return;
+      this.#remove(oldest);
       this.dropped = oldest.id;
     }
   }
 
   /** Iterates from newest to oldest. */
   [Symbol.iterator](): Iterator<JournalEvent> {
-    return this.#events.toReversed().values();
+    return [...this.#events].reverse().values();
   }
+
+  #remove(event: JournalEvent): void {
+    this.#events.delete(event);
+    this.#bytes -= estimateSize(event);
+    const key = getRepeatKey(event.what);
+    if (key !== undefined && this.#latestByRepeatKey.get(key) === event)
+      this.#latestByRepeatKey.delete(key);
+  }
+}
+
+function mergeRepeat(earlier: JournalEvent, repeat: JournalEvent): JournalEvent {
+  const { count = 1, firstId = earlier.id, firstAt = earlier.at } = earlier.merged ?? {};
+  return { ...repeat, merged: { count: count + 1, firstId, firstAt } };
 }

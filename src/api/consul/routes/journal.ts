@@ -8,6 +8,7 @@ import {
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import {
+  isEventOfService,
   JOURNAL_EVENT_KINDS,
   type JournalEvent,
   type JournalPage,
@@ -27,6 +28,7 @@ import { parseUint } from "../numbers.ts";
 import { writeOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import { bytesResponse, jsonResponse, type LiveBody } from "../route-response.ts";
+import { withWorkloadAccess } from "../workload-access.ts";
 
 type JournalRequest = MethodRequest<"Journal.Read">;
 
@@ -36,7 +38,7 @@ export const journalRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/agent/journal",
     description:
-      "List recent cluster events as observed by one server: elections, membership, checks, deployments and key writes",
+      "List recent cluster events as observed by one server: elections, membership, checks, deployments, scaling, task failures and key writes",
     parameters: [
       queryParam("follow", "presence", "Stream new events as they occur (text/event-stream)"),
       queryParam(
@@ -44,6 +46,7 @@ export const journalRoutes: readonly Route[] = [
         "text",
         `Comma-separated event kinds to include: ${JOURNAL_EVENT_KINDS.join(", ")}`,
       ),
+      queryParam("service", "text", "Only events about this service"),
       queryParam("key", "text", "Only writes to keys with this prefix"),
       queryParam(
         "values",
@@ -64,7 +67,7 @@ export const journalRoutes: readonly Route[] = [
     ],
     body: NO_BODY,
     responses: {
-      200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields",
+      200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields. A merged repeat replaces the event with the same FirstID",
       400: "A parameter is invalid",
     },
     async handle(call, context) {
@@ -72,22 +75,31 @@ export const journalRoutes: readonly Route[] = [
       const follows =
         call.query.has("follow") || call.header("accept").includes("text/event-stream");
       const resumes = follows && (request.journal !== "" || request.after > 0);
-      const first = await context.backend.call(
-        "Journal.Read",
-        resumes ? { ...request, limit: JOURNAL_FOLLOW_PAGE_SIZE } : request,
-      );
+      const limit = resumes ? JOURNAL_FOLLOW_PAGE_SIZE : request.limit;
+      const { first, workloads } = await withWorkloadAccess(call, context, async (workloads) => ({
+        first: await readPage(context, { ...request, limit, workloads }),
+        workloads,
+      }));
       if (!follows)
         return jsonResponse(
           writeJson(first.events.map((event) => toEventJson(event, first.journal))),
         );
       return bytesResponse(
         "text/event-stream; charset=utf-8",
-        streamJournal(context, request, first),
+        streamJournal(context, { ...request, workloads }, first),
         ["Cache-Control", "no-store", "X-Accel-Buffering", "no"],
       );
     },
   },
 ];
+
+/** Reads a page. Applies the service filter again, because servers of earlier versions ignore it. */
+async function readPage({ backend }: RouteContext, request: JournalRequest): Promise<JournalPage> {
+  const { service } = request;
+  const page = await backend.call("Journal.Read", request);
+  if (service === undefined) return page;
+  return { ...page, events: page.events.filter(({ what }) => isEventOfService(what, service)) };
+}
 
 function parseJournalRequest(call: Call, context: RouteContext): JournalRequest {
   const { query } = call;
@@ -111,6 +123,7 @@ function parseJournalRequest(call: Call, context: RouteContext): JournalRequest 
     kinds,
     key: query.has("key") ? utf8ToByteString(query.get("key")) : undefined,
     values,
+    service: query.get("service") || undefined,
     waitMs: 0,
     options: writeOptions(call, context),
   };
@@ -146,7 +159,7 @@ function streamJournal(
             limit: JOURNAL_FOLLOW_PAGE_SIZE,
             waitMs: STREAM_HEARTBEAT_MS,
           };
-          page = await context.backend.call("Journal.Read", { ...request, ...next });
+          page = await readPage(context, { ...request, ...next });
         }
       };
       follow().catch((error: unknown) => {
@@ -175,8 +188,20 @@ function formatPage({ journal, server, hasGap, events, last }: JournalPage): str
   return `${gap}${formatted.join("")}: ${journal}.${last}\n\n`;
 }
 
-function toEventJson({ id, at, what }: JournalEvent, journal: string): JsonValue {
-  return { ID: `${journal}.${id}`, Time: goJsonTime(at), Kind: what.kind, ...getEventFields(what) };
+function toEventJson({ id, at, what, merged }: JournalEvent, journal: string): JsonValue {
+  const { count = 1, firstId = id, firstAt = at } = merged ?? {};
+  const repeats = {
+    Count: count,
+    FirstID: `${journal}.${firstId}`,
+    FirstTime: goJsonTime(firstAt),
+  };
+  return {
+    ID: `${journal}.${id}`,
+    Time: goJsonTime(at),
+    Kind: what.kind,
+    ...getEventFields(what),
+    ...(what.kind !== "key" && repeats),
+  };
 }
 
 function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue>> {
@@ -200,7 +225,30 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
         Output: what.output,
       };
     case "deployment":
-      return { Service: what.service, Change: what.change, Message: what.message };
+      return {
+        Service: what.service,
+        Change: what.change,
+        Message: what.message,
+        Cause: what.cause ?? "",
+      };
+    case "scale":
+      return {
+        Service: what.service,
+        From: what.from,
+        To: what.to,
+        Automatic: what.isAutomatic,
+        Message: what.message,
+      };
+    case "task":
+      return {
+        Service: what.service,
+        Change: what.change,
+        TaskID: what.taskId,
+        Node: what.node,
+        Container: what.container,
+        ExitCode: what.exitCode ?? null,
+        Message: what.message,
+      };
     case "key": {
       const value = what.value === undefined ? {} : { Value: byteStringToBase64(what.value) };
       const before =

@@ -32,6 +32,8 @@ export type PeerRule =
 
 const open = (): PeerRule => ({ kind: "open" });
 export const adminPeerRule = (): PeerRule => ({ kind: "admin" });
+const adminForWorkloads = (request: { readonly workloads?: boolean | undefined }): PeerRule =>
+  request.workloads === true ? adminPeerRule() : open();
 const managers = (): PeerRule => ({ kind: "managers" });
 const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
   kind: "node",
@@ -93,8 +95,8 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "ConfigEntry.Read": open,
   "ConfigEntry.Apply": open,
   "ConfigEntry.Delete": open,
-  "Journal.Read": open,
-  "Internal.Overview": ({ workloads }) => (workloads ? adminPeerRule() : open()),
+  "Journal.Read": adminForWorkloads,
+  "Internal.Overview": adminForWorkloads,
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
       ? open()

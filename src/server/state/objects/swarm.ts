@@ -1,9 +1,7 @@
 import { object, type Schema, text } from "../../../lib/util/schema.ts";
 import type {
-  JournalPayload,
   NetworkRow,
   NodeRow,
-  ServiceRow,
   SwarmRows,
   SwarmTable,
   TaskRow,
@@ -11,6 +9,7 @@ import type {
 } from "../../../model/index.ts";
 import { getDataKey, listDataReferences } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
+import { listServiceEvents, listTaskEvents } from "./journal-events.ts";
 import { RESOURCE_TABLE } from "./resources.ts";
 import type { ObjectTable } from "./table.ts";
 
@@ -31,7 +30,7 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
     shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`),
     topics: nodeTopics,
   },
-  services: { ...byName, toJournalEvent: toDeploymentEvent },
+  services: { ...byName, toJournalEvents: listServiceEvents },
   tasks: {
     shape: validateTask,
     groups: ({ serviceId, nodeId, networks, spec }) => [
@@ -41,6 +40,7 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
       ...listDataReferences(spec).map((reference) => ["data", getDataKey(reference)] as const),
     ],
     topics: taskTopics,
+    toJournalEvents: listTaskEvents,
   },
   networks: { ...byName, topics: networkRowTopics },
   secrets: byName,
@@ -53,36 +53,6 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
   routes: byName,
   resources: RESOURCE_TABLE,
 };
-
-/**
- * Returns the journal event for a user's change to a service or a step of its update. Ignores the
- * leader's own bookkeeping.
- */
-function toDeploymentEvent(
-  before: ServiceRow | undefined,
-  after: ServiceRow | undefined,
-): JournalPayload | undefined {
-  const service = (after ?? before)?.spec.Name ?? "";
-  if (before === undefined || after === undefined)
-    return {
-      kind: "deployment",
-      service,
-      change: after === undefined ? "removed" : "created",
-      message: "",
-    };
-  const { updateStatus } = after;
-  if (updateStatus !== undefined && updateStatus.state !== before.updateStatus?.state)
-    return {
-      kind: "deployment",
-      service,
-      change: updateStatus.state,
-      message: updateStatus.message,
-    };
-  const isUnchanged =
-    after.specIndex === before.specIndex &&
-    after.versions[0]?.number === before.versions[0]?.number;
-  return isUnchanged ? undefined : { kind: "deployment", service, change: "changed", message: "" };
-}
 
 function validateTask(value: unknown, path: string): void {
   const row = object(value, path);

@@ -26,9 +26,9 @@ export interface ObjectTable<Row> {
    * for a deletion.
    */
   readonly topics?: (before: Row | undefined, after: Row | undefined) => readonly string[];
-  /** Returns the journal event for a change, if any. */
-  readonly toJournalEvent?: (
+  /** Returns the journal events for a change. */
+  readonly toJournalEvents?: (
     before: Row | undefined,
     after: Row | undefined,
-  ) => JournalPayload | undefined;
+  ) => readonly JournalPayload[];
 }

@@ -122,8 +122,8 @@ function recordChange(
   else if (table === "resources")
     resourceHistory.add({ index: tx.index, before, after } as ResourceChange);
   else for (const row of [before, after]) notifyDependentNodes(tx, table, row);
-  const what = definition.toJournalEvent?.(before, after);
-  if (what !== undefined) tx.emit({ kind: "happened", what });
+  for (const what of definition.toJournalEvents?.(before, after) ?? [])
+    tx.emit({ kind: "happened", what });
 }
 
 function notifyDependentNodes(tx: WriteTx, table: ObjectTableName, row: Row | undefined): void {

@@ -165,6 +165,9 @@ describe("the journal", () => {
         Kind: "leader",
         Term: 2,
         Leader: "n1",
+        Count: 1,
+        FirstID: `j.${id}`,
+        FirstTime: "1970-01-01T00:00:00Z",
       };
       return `id: j.${id}\nevent: leader\ndata: ${JSON.stringify(data)}\n\n: j.${id}\n\n`;
     };

@@ -1,0 +1,72 @@
+import {
+  type DeploymentChange,
+  type JournalPayload,
+  listTaskFailures,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/index.ts";
+import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
+
+/**
+ * Returns the journal events for a user's or the autoscaler's change to a service, or for a step of
+ * its update. Ignores the leader's own bookkeeping.
+ */
+export function listServiceEvents(
+  before: ServiceRow | undefined,
+  after: ServiceRow | undefined,
+): readonly JournalPayload[] {
+  const service = (after ?? before)?.spec.Name ?? "";
+  const deployment = (change: DeploymentChange, message = ""): JournalPayload => ({
+    kind: "deployment",
+    service,
+    change,
+    message,
+  });
+  if (before === undefined || after === undefined)
+    return [deployment(after === undefined ? "removed" : "created")];
+  const scaling = listScaleEvents(before, after);
+  const { updateStatus } = after;
+  if (updateStatus !== undefined && updateStatus.state !== before.updateStatus?.state)
+    return [...scaling, deployment(updateStatus.state, updateStatus.message)];
+  // Scaling changes the spec, but does not create a version.
+  const isChanged =
+    after.versions[0]?.number !== before.versions[0]?.number ||
+    (after.specIndex !== before.specIndex && scaling.length === 0);
+  return isChanged ? [...scaling, deployment("changed")] : scaling;
+}
+
+function listScaleEvents(before: ServiceRow, after: ServiceRow): readonly JournalPayload[] {
+  const from = before.spec.Mode.Replicated?.Replicas;
+  const to = after.spec.Mode.Replicated?.Replicas;
+  if (from === undefined || to === undefined || from === to) return [];
+  const decision = after.lastAutoscale;
+  const isAutomatic = decision !== undefined && decision.at !== before.lastAutoscale?.at;
+  const message = isAutomatic ? decision.reason : "";
+  return [{ kind: "scale", service: after.spec.Name, from, to, isAutomatic, message }];
+}
+
+/** Returns one event for each failure that a task's new status shows for the first time. */
+export function listTaskEvents(
+  before: TaskRow | undefined,
+  after: TaskRow | undefined,
+): readonly JournalPayload[] {
+  const failures = after === undefined ? [] : listTaskFailures(after);
+  if (before === undefined || failures.length === 0) return [];
+  if (before.status.state === "failed" || before.status.state === "rejected") return [];
+  const known = listTaskFailures(before);
+  return failures
+    .filter(
+      ({ container, at }) => !known.some((old) => old.container === container && old.at === at),
+    )
+    .map(({ task, cause, container, exitCode, message }) => ({
+      kind: "task",
+      service: task.serviceName,
+      specIndex: task.specIndex,
+      change: cause === "image-pull-failed" ? "rejected" : cause,
+      taskId: task.id,
+      node: task.nodeId,
+      container,
+      exitCode,
+      message: message.slice(0, MAX_EVENT_OUTPUT_LENGTH),
+    }));
+}

@@ -47,6 +47,8 @@ export type JournalPayload =
       /** The node's name, or its ID if the node is unknown. */
       readonly node: string;
       readonly container: string;
+      /** True if the container restarts within its task. */
+      readonly isPreviousRun: boolean;
       readonly exitCode: number | undefined;
       readonly message: string;
     }

@@ -82,6 +82,8 @@ export interface Problem {
   readonly TaskID?: string;
   /** The affected container, if the task names its containers. */
   readonly Container?: string;
+  /** Set if the container restarted within its task. Request its logs with `previous=1`. */
+  readonly PreviousRun?: boolean;
   readonly ExitCode?: number;
   /** The memory limit, for `out-of-memory`. */
   readonly MemoryBytes?: number;

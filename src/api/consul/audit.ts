@@ -6,11 +6,15 @@ import { redactUrlTokens } from "./redact.ts";
 import type { RouteContext } from "./route.ts";
 
 const READ_METHODS = ["GET", "HEAD", "OPTIONS"];
+/** Carries the data of an open stream. The request that opened the stream is audited instead. */
+const STREAM_DATA_PATH = "/v1/workload/stream/";
 
 /** Writes an audit record for a completed request that was a write or was denied. */
 export function writeAuditRecord(call: Call, status: number, context: RouteContext): void {
   const { audit: write } = context.platform;
-  if (write === undefined || (READ_METHODS.includes(call.method) && status !== 403)) return;
+  if (write === undefined) return;
+  const isRoutine = READ_METHODS.includes(call.method) || call.path.startsWith(STREAM_DATA_PATH);
+  if (isRoutine && status !== 403) return;
   const { remoteAddress, remotePort } = call.source;
   const record = {
     method: call.method,

@@ -23,6 +23,7 @@ export function encodeLogRequest({ session, of: logSource, logOptions }: LogRequ
       B: logOptions.untilMs,
       F: logOptions.follow,
       ...(logOptions.container === undefined ? {} : { C: logOptions.container }),
+      ...(logOptions.previous === true && { P: true }),
     }),
   );
 }
@@ -46,6 +47,7 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
     B: untilMs,
     F: follow,
     C: container,
+    P: previous,
   } = json;
   const logSource =
     typeof taskId === "string"
@@ -74,6 +76,7 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
       untilMs: to,
       follow: follow === true,
       ...(typeof container === "string" && { container }),
+      ...(previous === true && { previous }),
     },
   };
 }

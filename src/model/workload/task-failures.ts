@@ -14,6 +14,8 @@ export interface TaskFailure {
   readonly message: string;
   /** True if the container is still blocked. `at` is then the task's creation time. */
   readonly isOngoing: boolean;
+  /** Set if the container restarts, so that the failure is in the logs of its previous run. */
+  readonly isPreviousRun?: boolean;
 }
 
 const BLOCKING_REASONS: Readonly<Partial<Record<ContainerWaitReason, TaskFailure["cause"]>>> = {
@@ -47,7 +49,7 @@ function isStopRequested({ desiredState }: TaskRow): boolean {
   return desiredState === "shutdown" || desiredState === "remove";
 }
 
-function listFailedExit(task: TaskRow, { name, lastExit }: ContainerStatus): TaskFailure[] {
+function listFailedExit(task: TaskRow, { name, state, lastExit }: ContainerStatus): TaskFailure[] {
   if (lastExit === undefined || (lastExit.code === 0 && lastExit.message === undefined)) return [];
   const { code, finishedAt, outOfMemory = false, message } = lastExit;
   // When a task ends, its remaining containers are stopped, and often exit with a non-zero code.
@@ -65,6 +67,7 @@ function listFailedExit(task: TaskRow, { name, lastExit }: ContainerStatus): Tas
       exitCode: code,
       message: message ?? `non-zero exit (${code})`,
       isOngoing: false,
+      isPreviousRun: state !== "exited",
     },
   ];
 }

@@ -109,6 +109,7 @@ export function getFailureDetails(
     Message: message,
     At: Math.round(at),
     ...(container !== "" && { Container: container }),
+    ...(failure.isPreviousRun === true && { PreviousRun: true }),
     ...(exitCode !== undefined && { ExitCode: exitCode }),
     ...(cause === "out-of-memory" && limit > 0 && { MemoryBytes: limit }),
     ...(cause === "image-pull-failed" && { Image: spec?.Image ?? "" }),

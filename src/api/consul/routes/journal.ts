@@ -246,6 +246,7 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
         TaskID: what.taskId,
         Node: what.node,
         Container: what.container,
+        PreviousRun: what.isPreviousRun,
         ExitCode: what.exitCode ?? null,
         Message: what.message,
       };

@@ -21,7 +21,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
   const [stdout, stderr] = [flag("stdout"), flag("stderr")];
   if (!stdout && !stderr)
     throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
-  // The `container` parameter is a Kvorum extension.
+  // The `container` and `previous` parameters are Kvorum extensions.
   const container = query.get("container") ?? "";
   if (container.length > MAX_CONTAINER_NAME_LENGTH)
     throw new KvorumError(
@@ -36,6 +36,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
     untilMs: parseTimeMs(query.get("until")),
     follow: flag("follow"),
     ...(container !== "" && { container }),
+    ...(flag("previous") && { previous: true }),
   };
   return { logOptions: request, timestamps: flag("timestamps"), details: flag("details") };
 }

@@ -58,7 +58,7 @@ export function listTaskEvents(
     .filter(
       ({ container, at }) => !known.some((old) => old.container === container && old.at === at),
     )
-    .map(({ task, cause, container, exitCode, message }) => ({
+    .map(({ task, cause, container, exitCode, message, isPreviousRun = false }) => ({
       kind: "task",
       service: task.serviceName,
       specIndex: task.specIndex,
@@ -66,6 +66,7 @@ export function listTaskEvents(
       taskId: task.id,
       node: task.nodeId,
       container,
+      isPreviousRun,
       exitCode,
       message: message.slice(0, MAX_EVENT_OUTPUT_LENGTH),
     }));

@@ -34,4 +34,23 @@ describe("the audit log", () => {
     assert.match(records[0]?.from ?? "", /^127\.0\.0\.1:\d+$/);
     assert.ok(!JSON.stringify(records).includes("secret"));
   });
+
+  it("records the opening of a stream, but not its data", async () => {
+    const paths: string[] = [];
+    const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
+    const options = {
+      platform: { ...platform, audit: ({ path }: AuditRecord) => paths.push(path) },
+    };
+    const { port } = await start({}, {}, {}, options);
+    const post = async (path: string, body: object): Promise<void> => {
+      const init = { method: "POST", body: JSON.stringify(body) };
+      const response = await fetch(`http://127.0.0.1:${port}/v1/workload/${path}`, init);
+      assert.equal(response.status, 200, await response.text());
+    };
+    for (const operation of ["send", "receive", "keep-alive", "close"])
+      await post(`stream/${operation}`, { key: "k" });
+    await post("streams", { taskId: "t", action: { kind: "attach", stdin: false } });
+    await until("a request is recorded", () => paths.length > 0);
+    assert.deepEqual(paths, ["/v1/workload/streams"]);
+  });
 });

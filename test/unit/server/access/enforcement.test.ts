@@ -4,6 +4,7 @@ import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import { type RunningNode, startNode } from "../../../../src/daemon/roles/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { Overview } from "../../../../src/model/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, WRITE } from "../cluster.ts";
@@ -98,6 +99,53 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
           }
           assert.deepEqual(denied, expected, `${Verb} with ${others.length} other operations`);
         }
+  });
+
+  it("filters the overview and the events of services by the token", async () => {
+    const Check = { CheckID: "c", Name: "c", ServiceID: "secret", Status: "critical" };
+    const Service = { Service: "secret" };
+    await manage("PUT", "catalog/register", { Node: "shown", Address: "10.0.0.3", Service, Check });
+    await manage("POST", "engine/services/create", {
+      Name: "stuck",
+      TaskTemplate: { ContainerSpec: { Image: "app" } },
+    });
+    const listProblems = async (token: string): Promise<readonly string[]> => {
+      const overview: Overview = JSON.parse(
+        (await call("GET", "internal/ui/overview", token)).text,
+      );
+      assert.notEqual(overview.Quorum.Leader, "");
+      return overview.Problems.filter(({ Service }) => ["secret", "stuck"].includes(Service))
+        .map(({ Code }) => Code)
+        .sort();
+    };
+    await until("both problems are listed", async () => (await listProblems(ROOT)).length === 2);
+    const readsNode = 'node "shown" { policy = "read" }';
+    const node = await createToken("node", readsNode);
+    const service = await createToken(
+      "service",
+      `${readsNode} service "secret" { policy = "read" }`,
+    );
+    const operator = await createToken("operator", 'operator = "read"');
+    assert.deepEqual(await listProblems(node), []);
+    assert.deepEqual(await listProblems(service), ["check-failing"]);
+    assert.deepEqual(await listProblems(operator), ["unschedulable"]);
+    assert.doesNotMatch((await call("GET", "internal/ui/overview", "")).text, /shown|"s1"/);
+
+    const { Version, Spec } = await manage<{ Version: { Index: number }; Spec: object }>(
+      "GET",
+      "engine/services/stuck",
+    );
+    await manage("POST", `engine/services/stuck/update?version=${Version.Index}`, {
+      ...Spec,
+      Mode: { Replicated: { Replicas: 2 } },
+    });
+    const events = "agent/journal?service=stuck";
+    assert.match(
+      (await call("GET", events, operator)).text,
+      /"scale".*"From":1,"To":2,"Automatic":false/,
+    );
+    assert.equal((await call("GET", events, service)).text.trim(), "[]");
+    await call("DELETE", "engine/services/stuck", ROOT);
   });
 
   it("denies every catalog verb on a service, check or node that the token does not own", async () => {

@@ -1,0 +1,265 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { ContainerStatus, Problem, TaskStatus } from "../../../src/model/index.ts";
+import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
+import { RECENT_FAILURE_MS, START_GRACE_MS } from "../../../src/orchestrator/overview/limits.ts";
+import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
+import type { WorkloadSummary } from "../../../src/server/index.ts";
+import { KubeSwarm } from "./kubernetes/support.ts";
+import type { Behaviour } from "./support/fake-node.ts";
+import type { FakeSwarm } from "./support/fake-swarm.ts";
+import {
+  createSwarm,
+  listActive,
+  replicas,
+  SECOND,
+  template,
+  updateConfig,
+} from "./support/workloads.ts";
+
+/** Tasks of the image `crash` fail right after they start. No task has a readiness probe. */
+const CRASHING: Partial<Behaviour> = {
+  ready: () => undefined,
+  ends: ({ spec }) => (spec.ContainerSpec?.Image === "crash" ? "failed" : undefined),
+};
+const CRASH = { ContainerSpec: { Image: "crash" } };
+
+function summarize(swarm: FakeSwarm, afterMs = 0): WorkloadSummary {
+  const steps = summarizeWorkloads(swarm.view, swarm.clock.wall() + afterMs);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
+}
+
+function listCodes(swarm: FakeSwarm, afterMs = 0): readonly string[] {
+  return summarize(swarm, afterMs).problems.map(
+    ({ Service, Node, Code, Severity }) => `${Service || Node} ${Code} ${Severity}`,
+  );
+}
+
+function findProblem(swarm: FakeSwarm, code: Problem["Code"]): Problem {
+  return summarize(swarm).problems.find(({ Code }) => Code === code) ?? assert.fail(`no ${code}`);
+}
+
+/** Reports a status for a service's first active task, as its node would. Returns the task's ID. */
+async function report(
+  swarm: FakeSwarm,
+  service: string,
+  status: Partial<TaskStatus>,
+): Promise<string> {
+  const task = listActive(swarm, service)[0] ?? assert.fail("no active task");
+  const changed = { ...task.status, at: swarm.clock.wall(), ...status };
+  await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status: changed }]);
+  return task.id;
+}
+
+function container(fields: Partial<ContainerStatus>): Pick<TaskStatus, "containers"> {
+  const base = { name: "main", containerId: "c", started: true, ready: true, restarts: 0 };
+  return { containers: [{ ...base, state: "running", ...fields }] };
+}
+
+describe("the workload summary", () => {
+  it("lists each node's capacity, reservations and tasks, and no problem while tasks start", async () => {
+    await using swarm = createSwarm(2);
+    const Reservations = { NanoCPUs: 1e9, MemoryBytes: 100 };
+    swarm.addService("web", {
+      ...replicas(4),
+      TaskTemplate: template({ Resources: { Reservations } }),
+    });
+    await swarm.run(1_500, () => assert.deepEqual(listCodes(swarm), []));
+    const { nodes, services, runningTasks } = summarize(swarm);
+    assert.deepEqual([nodes.length, services, runningTasks], [2, 1, 4]);
+    assert.deepEqual(nodes[0], {
+      Name: "n1",
+      ID: "n1",
+      Server: false,
+      Status: "ready",
+      Capacity: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
+      Reserved: { NanoCPUs: 2e9, MemoryBytes: 200 },
+      TaskCount: 2,
+      Tasks: [{ Service: "web", Count: 2, Ready: 2, NanoCPUs: 2e9, MemoryBytes: 200 }],
+    });
+  });
+
+  it("reports the scheduler's reason, and a service that waits for the unschedulable one", async () => {
+    await using swarm = createSwarm(2);
+    const Placement = { Constraints: ["node.labels.zone==b"] };
+    swarm.addService("db", { ...replicas(3), TaskTemplate: template({ Placement }) });
+    swarm.addService("web", { DependsOn: [{ Service: "db", Condition: "ready" }] });
+    await swarm.run(500);
+    assert.deepEqual(listCodes(swarm), [
+      "db unschedulable critical",
+      "web dependency-unmet warning",
+    ]);
+    const { Message, Count, Excluded = {} } = findProblem(swarm, "unschedulable");
+    assert.match(Message, /constraints not satisfied on 2 nodes/);
+    assert.deepEqual([Count, Object.values(Excluded)], [3, [2]]);
+  });
+
+  it("names the task that ran out of memory for a while after its replacement runs", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    const Resources = { Limits: { MemoryBytes: 64 } };
+    swarm.addService("web", { TaskTemplate: template({ Resources }) });
+    await swarm.run(1_000);
+    const taskId = await report(swarm, "web", {
+      state: "failed",
+      exitCode: 137,
+      outOfMemory: true,
+    });
+    await swarm.run(1_000);
+    const { TaskID, Node, ExitCode, MemoryBytes, Ready } = findProblem(swarm, "out-of-memory");
+    assert.deepEqual([TaskID, Node, ExitCode, MemoryBytes, Ready], [taskId, "n1", 137, 64, 1]);
+    assert.deepEqual(listCodes(swarm), ["web out-of-memory warning"]);
+    assert.deepEqual(listCodes(swarm, RECENT_FAILURE_MS), []);
+  });
+
+  it("reports containers that fail within their task", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    swarm.addService("web", { TaskTemplate: template() });
+    await swarm.run(1_000);
+    const now = swarm.clock.wall();
+    const lastExit = { code: 137, startedAt: now - 10, finishedAt: now };
+    await report(
+      swarm,
+      "web",
+      container({ restarts: 1, lastExit: { ...lastExit, outOfMemory: true } }),
+    );
+    const { Container, PreviousRun } = findProblem(swarm, "out-of-memory");
+    assert.deepEqual([Container, PreviousRun], ["main", true]);
+
+    const waiting = container({ state: "waiting", reason: "backoff", restarts: 2, lastExit });
+    await report(swarm, "web", { ...waiting, ready: false });
+    assert.deepEqual(listCodes(swarm), ["web crash-loop critical"]);
+
+    await report(swarm, "web", container({ state: "waiting", reason: "image-pull-failed" }));
+    assert.deepEqual(listCodes(swarm, RECENT_FAILURE_MS), ["web image-pull-failed critical"]);
+  });
+
+  it("classifies a failure by its cause, and drops a pull failure once the task runs", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    for (const name of ["pull", "sick"]) swarm.addService(name, { TaskTemplate: template() });
+    await swarm.run(1_000);
+    await report(swarm, "pull", { state: "rejected", cause: "image-pull-failed" });
+    await report(swarm, "sick", { state: "failed", cause: "unhealthy" });
+    assert.deepEqual(listCodes(swarm), [
+      "pull image-pull-failed critical",
+      "sick task-unhealthy critical",
+    ]);
+    assert.equal(findProblem(swarm, "image-pull-failed").Image, "app:1");
+    await swarm.run(1_000);
+    assert.deepEqual(listCodes(swarm), ["sick task-unhealthy warning"]);
+  });
+
+  it("reports a crash loop until a fix is deployed", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    swarm.addService("web", {
+      TaskTemplate: template({ ...CRASH, RestartPolicy: { Delay: SECOND / 10 } }),
+    });
+    await swarm.run(3_000);
+    const { TaskID = "", Count } = findProblem(swarm, "crash-loop");
+    assert.equal(swarm.view.tasks.get(TaskID)?.status.state, "failed");
+    assert.ok(Count >= 3, `${Count} restarts`);
+    assert.equal(listCodes(swarm).length, 1);
+    swarm.setImage("web", "app:2");
+    await swarm.run(2_000);
+    assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("keeps reporting a failed job and a task that is not restarted", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    const TaskTemplate = template({ ...CRASH, RestartPolicy: { Condition: "none" } });
+    swarm.addService("job", { TaskTemplate, Mode: { ReplicatedJob: { TotalCompletions: 1 } } });
+    swarm.addService("once", { TaskTemplate });
+    await swarm.run(1_000);
+    for (const afterMs of [0, RECENT_FAILURE_MS])
+      assert.deepEqual(listCodes(swarm, afterMs), [
+        "job job-failed critical",
+        "once task-failed critical",
+      ]);
+  });
+
+  it("reports tasks that do not start or become ready in time", async () => {
+    await using swarm = createSwarm(1, { startMs: 60_000 });
+    swarm.addService("slow", { TaskTemplate: template() });
+    swarm.addService("unready", { TaskTemplate: template() });
+    await swarm.run(500);
+    await report(swarm, "unready", { state: "running", ready: false });
+    assert.deepEqual(listCodes(swarm), []);
+    assert.deepEqual(listCodes(swarm, START_GRACE_MS), [
+      "slow replicas-missing critical",
+      "unready task-unready critical",
+    ]);
+  });
+
+  it("counts the tasks of a rollout, which ends without a problem", async () => {
+    await using swarm = createSwarm(1);
+    const UpdateConfig = updateConfig({ Delay: SECOND, Monitor: SECOND });
+    swarm.addService("web", { ...replicas(2), TaskTemplate: template(), UpdateConfig });
+    await swarm.run(1_000);
+    swarm.setImage("web", "app:2");
+    const seen = new Set<string>();
+    await swarm.run(5_000, () => {
+      for (const { State, Updated, Outdated, Desired } of summarize(swarm).rollouts)
+        seen.add(`${State} ${Updated}+${Outdated}/${Desired}`);
+      assert.deepEqual(listCodes(swarm), []);
+    });
+    assert.ok(seen.has("updating 1+1/2"), [...seen].join());
+    assert.deepEqual(summarize(swarm).rollouts, []);
+  });
+
+  for (const [FailureAction, code] of [
+    ["pause", "update-paused"],
+    ["rollback", "update-rolled-back"],
+  ] as const)
+    it(`reports ${code} with the error of the failed task`, async () => {
+      await using swarm = createSwarm(1, CRASHING);
+      const UpdateConfig = updateConfig({ FailureAction });
+      swarm.addService("web", { ...replicas(2), TaskTemplate: template(), UpdateConfig });
+      await swarm.run(1_000);
+      swarm.setImage("web", "crash");
+      await swarm.run(2_000);
+      const { Message, TaskID = "" } = findProblem(swarm, code);
+      assert.equal(Message, "task: non-zero exit (1)");
+      assert.equal(swarm.view.tasks.get(TaskID)?.spec.ContainerSpec?.Image, "crash");
+    });
+
+  it("reports nodes that are down or draining", async () => {
+    await using swarm = createSwarm(3);
+    await swarm.run(200);
+    swarm.setMemberStatus("n1", "failed");
+    swarm.setNode("n2", { Availability: "drain" });
+    await swarm.run(1_000);
+    assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n2 node-draining warning"]);
+  });
+
+  it("reports a Kubernetes workload that cannot be translated until it is fixed", async () => {
+    await using swarm = await KubeSwarm.start();
+    const deploy = (main: object): void => {
+      const pod = { containers: [{ name: "app", image: "process", command: ["sleep"], ...main }] };
+      const labels = { app: "web" };
+      const spec = { replicas: 1, selector: { matchLabels: labels } };
+      swarm.apply("DaemonSet", "web", {
+        spec: { ...spec, template: { metadata: { labels }, spec: pod } },
+      });
+    };
+    deploy({ securityContext: { readOnlyRootFilesystem: true } });
+    await swarm.run(1_000);
+    const { Resource, Message } = findProblem(swarm, "workload-invalid");
+    assert.equal(Resource, "DaemonSet default/web");
+    assert.match(Message, /does not support/);
+    deploy({});
+    await swarm.run(1_000);
+    assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("is shared between callers until the state changes", async () => {
+    await using swarm = createSwarm(1);
+    await swarm.run(200);
+    const cache = new WorkloadSummaryCache(swarm.context);
+    const [first, concurrent] = await Promise.all([cache.get(), cache.get()]);
+    assert.equal(concurrent, first);
+    assert.equal(await cache.get(), first);
+    swarm.addService("web");
+    assert.equal((await cache.get()).services, 1);
+  });
+});

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { Overview } from "../../../src/model/index.ts";
+import { until } from "../../support/until.ts";
+import { TestCluster, WRITE } from "./cluster.ts";
+
+async function readOverview({ backend }: RunningNode): Promise<Overview> {
+  return backend.call("Internal.Overview", { service: "", workloads: true, options: WRITE });
+}
+
+describe("the overview of a cluster without the orchestrator", () => {
+  it("shows the quorum, and still responds when the leader is lost", async () => {
+    await using cluster = await TestCluster.start(2);
+    const { leader, followers } = cluster;
+    await until(
+      "both servers are nodes",
+      async () => (await readOverview(leader)).Totals.Nodes === 2,
+    );
+    const { Quorum, Orchestrated, Problems, Nodes } = await readOverview(leader);
+    assert.deepEqual([Quorum.Leader, Quorum.Voters, Quorum.FailureTolerance], ["s1", 2, 0]);
+    assert.deepEqual([Orchestrated, Problems], [false, []]);
+    assert.deepEqual(
+      Nodes.map(({ Name, Server }) => [Name, Server]),
+      [
+        ["s1", true],
+        ["s2", true],
+      ],
+    );
+
+    await cluster.stop(followers[0] ?? assert.fail("no follower"));
+    const lost = await until("the leader has stepped down", async () => {
+      const overview = await readOverview(leader);
+      return overview.Quorum.Leader === "" ? overview : undefined;
+    });
+    assert.equal(lost.Problems[0]?.Code, "no-leader");
+    assert.equal(lost.Nodes.length, 2);
+  });
+});

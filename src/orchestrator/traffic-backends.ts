@@ -5,6 +5,7 @@ import {
   expandContainerSpec,
   getDriverCapability,
   getInstanceName,
+  getTaskLabels,
   isOnLostEngine,
   isTaskReady,
   listContainers,
@@ -77,7 +78,7 @@ function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {
   const isStarted = task.status.state === "starting" || task.status.state === "running";
   return (
     (IncludeNotReady ? isStarted && shouldTaskRun(task) : isRoutable(task)) &&
-    Object.entries(Selector).every(([key, value]) => task.spec.Labels?.[key] === value)
+    Object.entries(Selector).every(([key, value]) => getTaskLabels(task)[key] === value)
   );
 }
 

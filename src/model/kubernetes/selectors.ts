@@ -1,12 +1,25 @@
-import { unreachable } from "../../lib/util/assert.ts";
-import { getOwn, type LabelSelector, type SelectorRequirement, type StringMap } from "./meta.ts";
+import { type LabelRequirement, matchesRequirements } from "../../lib/util/label-selector.ts";
+import type { LabelSelector, SelectorRequirement, StringMap } from "./meta.ts";
 
-/** Returns a selector's requirements, with `matchLabels` converted to `In`. */
-export function listRequirements(selector: LabelSelector): readonly SelectorRequirement[] {
+const OPERATORS = {
+  In: "in",
+  NotIn: "not-in",
+  Exists: "exists",
+  DoesNotExist: "absent",
+  Gt: "greater",
+  Lt: "less",
+} as const;
+
+/** Converts a selector to the requirements of the workload model. */
+export function listRequirements(selector: LabelSelector): readonly LabelRequirement[] {
   const equalities = Object.entries(selector.matchLabels ?? {}).map(
     ([key, value]): SelectorRequirement => ({ key, operator: "In", values: [value] }),
   );
-  return [...equalities, ...(selector.matchExpressions ?? [])];
+  return [...equalities, ...(selector.matchExpressions ?? [])].map(({ key, operator, values }) => ({
+    Key: key,
+    Operator: OPERATORS[operator],
+    ...(values && { Values: values }),
+  }));
 }
 
 /**
@@ -17,33 +30,7 @@ export function matchesSelector(
   selector: LabelSelector | undefined,
   labels: StringMap | undefined,
 ): boolean {
-  return (
-    selector !== undefined &&
-    listRequirements(selector).every((each) => matchesRequirement(each, getOwn(labels, each.key)))
-  );
-}
-
-/** Reports whether a label's value satisfies a requirement. A missing label is `undefined`. */
-export function matchesRequirement(
-  { operator, values = [] }: SelectorRequirement,
-  value: string | undefined,
-): boolean {
-  switch (operator) {
-    case "In":
-      return value !== undefined && values.includes(value);
-    case "NotIn":
-      return value === undefined || !values.includes(value);
-    case "Exists":
-      return value !== undefined;
-    case "DoesNotExist":
-      return value === undefined;
-    case "Gt":
-      return parseInteger(value) > parseInteger(values[0]);
-    case "Lt":
-      return parseInteger(value) < parseInteger(values[0]);
-    default:
-      return unreachable(operator);
-  }
+  return selector !== undefined && matchesRequirements(listRequirements(selector), labels ?? {});
 }
 
 /** Formats a selector in the syntax of `kubectl --selector`, sorted by key. */
@@ -73,8 +60,4 @@ function formatRequirement({ key, operator, values = [] }: SelectorRequirement):
     Lt: `${key}<${list}`,
   };
   return formats[operator];
-}
-
-function parseInteger(text = ""): number {
-  return /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
 }

@@ -1,5 +1,5 @@
 import type { TaskRow } from "./rows.ts";
-import type { ContainerSpec, LabelSelector, Labels, TaskSpec } from "./spec.ts";
+import type { ContainerSpec, Labels, TaskSpec } from "./spec.ts";
 
 /** Number of task ID characters in an instance name. */
 const INSTANCE_SUFFIX_LENGTH = 7;
@@ -58,24 +58,9 @@ export function listPersistentVolumes(
   });
 }
 
-/** Reports whether labels satisfy every requirement of a selector. */
-export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
-  return selector.every(({ Key, Operator, Values = [] }) => {
-    const value = Object.hasOwn(labels, Key) ? labels[Key] : undefined;
-    if (value === undefined) return Operator === "not-in" || Operator === "absent";
-    switch (Operator) {
-      case "in":
-        return Values.includes(value);
-      case "not-in":
-        return !Values.includes(value);
-      case "greater":
-        return Number(value) > Number(Values[0]);
-      case "less":
-        return Number(value) < Number(Values[0]);
-      default:
-        return Operator === "exists";
-    }
-  });
+/** Returns the labels by which endpoints select a task. */
+export function getTaskLabels({ labels, spec }: Pick<TaskRow, "labels" | "spec">): Labels {
+  return labels ?? spec.Labels ?? {};
 }
 
 /** Returns the task spec with `change` applied to each of its containers. */

@@ -331,6 +331,8 @@ export interface TaskRow extends Row {
   /** The service's name and labels when the task was created. */
   readonly serviceName: string;
   readonly serviceLabels: Labels;
+  /** Replaces `spec.Labels` for endpoint selectors, if this task has labels of its own. */
+  readonly labels?: Labels;
   /** The `ServiceRow.specIndex` that the task was created from. */
   readonly specIndex: number;
   readonly desiredState: TaskState;

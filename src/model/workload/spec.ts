@@ -3,6 +3,8 @@
  * superset of Swarm's model and keeps its field names, so that older rows need no migration. Stored
  * specs are validated and normalized. Durations are in nanoseconds, and sizes are in bytes.
  */
+
+import type { LabelRequirement } from "../../lib/util/label-selector.ts";
 import type { Labels, Resources } from "./common.ts";
 import type { ContainerOptions, TaskOptions } from "./container.ts";
 import type { Ownership } from "./ownership.ts";
@@ -46,11 +48,7 @@ export interface ServiceDependency {
 }
 
 /** A conjunction of label requirements. An empty selector matches everything. */
-export type LabelSelector = readonly {
-  readonly Key: string;
-  readonly Operator: "in" | "not-in" | "exists" | "absent" | "greater" | "less";
-  readonly Values?: readonly string[];
-}[];
+export type LabelSelector = readonly LabelRequirement[];
 
 /** Exactly one field is set. */
 export interface ServiceMode {

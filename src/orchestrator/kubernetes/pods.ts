@@ -1,4 +1,11 @@
-import { getInstanceName, getReadySince, isOnLostNode, type TaskRow } from "../../model/index.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  getInstanceName,
+  getReadySince,
+  getTaskLabels,
+  isOnLostNode,
+  type TaskRow,
+} from "../../model/index.ts";
 import {
   type KubeObject,
   listContainers,
@@ -125,7 +132,15 @@ function updatePod(pass: Pass, pod: Pod, task: TaskRow | undefined): Pod {
   const updated = { ...pod, spec, status: buildPodStatus(pass, pod, task) };
   recordPodEvents(pass, pod, updated);
   pass.put(updated);
+  if (task !== undefined && isLive(task) && !isTerminating(pod)) syncTaskLabels(pass, pod, task);
   return updated;
+}
+
+/** Copies a pod's labels to its task, because Services select tasks. */
+function syncTaskLabels(pass: Pass, { metadata: { labels = {} } }: Pod, task: TaskRow): void {
+  if (deepEqual(labels, getTaskLabels(task))) return;
+  const put = omitStoreMetadata({ ...task, labels });
+  pass.write({ table: "tasks", seen: task.modifyIndex, put });
 }
 
 function reconcileDerivedPod(pass: Pass, stored: Pod): void {

@@ -10,7 +10,7 @@ import {
 } from "../../model/index.ts";
 import { isKind, type KubeObject, type PodTemplateSpec } from "../../model/kubernetes/index.ts";
 import { checkServiceSizeLimits } from "../control/services/cluster-checks.ts";
-import { applyServiceSpecUpdate, omitStoreMetadata } from "../plan/index.ts";
+import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
 import { findController, hashValue, isTerminating, toOwner } from "./objects.ts";
@@ -143,16 +143,6 @@ function findProblem(pass: Pass, spec: ServiceSpec): string | undefined {
 }
 
 function createService(pass: Pass, spec: ServiceSpec): void {
-  const put = {
-    id: newSwarmId(pass.random),
-    spec,
-    specIndex: 0,
-    previousSpec: undefined,
-    previousSpecIndex: undefined,
-    endpoint: { spec: {}, ports: [], virtualIps: [] },
-    updateStatus: undefined,
-    job: spec.Mode.ReplicatedJob && { iteration: 0, startedAt: pass.now },
-    versions: [],
-  };
+  const put = buildNewService(newSwarmId(pass.random), spec, pass.now);
   pass.write({ table: "services", seen: 0, put });
 }

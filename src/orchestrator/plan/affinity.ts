@@ -1,6 +1,6 @@
+import { matchesRequirements } from "../../lib/util/label-selector.ts";
 import {
   getNodeLabels,
-  matchesSelector,
   type NodeRow,
   type TaskAffinity,
   type TaskRow,
@@ -125,5 +125,5 @@ function getLocation(node: NodeRow, { TopologyKey }: TaskAffinity): string | und
 }
 
 function selects({ Selector }: TaskAffinity, { Labels = {} }: TaskSpec): boolean {
-  return matchesSelector(Selector, Labels);
+  return matchesRequirements(Selector, Labels);
 }

@@ -13,6 +13,8 @@ export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
 export {
   applyServiceSpecUpdate,
+  buildNewService,
+  isJob,
   promoteService,
   type RevisionContext,
   rollBackService,

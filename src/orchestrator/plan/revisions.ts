@@ -12,12 +12,36 @@ import { DEFAULT_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
 import { classifySpecChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
 import { hasEnded, isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import type { StoreMetadata } from "./store-metadata.ts";
 
 export interface RevisionContext {
   /** Time of the change, in Unix milliseconds. */
   readonly at: number;
   /** Returns the service's tasks, which show whether its current version is healthy. */
   listTasks(): readonly TaskRow[];
+}
+
+export function isJob({ Mode }: ServiceSpec): boolean {
+  return Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
+}
+
+/** Returns the row of a new service. The first run of a job starts at `now`. */
+export function buildNewService(
+  id: string,
+  spec: ServiceSpec,
+  now: number,
+): Omit<ServiceRow, StoreMetadata> {
+  return {
+    id,
+    spec,
+    specIndex: 0,
+    previousSpec: undefined,
+    previousSpecIndex: undefined,
+    endpoint: { spec: {}, ports: [], virtualIps: [] },
+    updateStatus: undefined,
+    job: isJob(spec) ? { iteration: 0, startedAt: now } : undefined,
+    versions: [],
+  };
 }
 
 /**

@@ -105,6 +105,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
 
   // Tasks
   "tasks/volumes": [3, "reject"],
+  "tasks/labels": [3, "reject"],
   "tasks/status.ready": [3, "keep"],
   "tasks/status.readyChangedAt": [3, "keep"],
   "tasks/status.containers": [3, "keep"],

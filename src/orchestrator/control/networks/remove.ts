@@ -1,8 +1,8 @@
+import { matchesRequirements } from "../../../lib/util/label-selector.ts";
 import {
   ControlError,
   type ControlRequest,
   isPredefinedNetwork,
-  matchesSelector,
   type NetworkRow,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
@@ -61,7 +61,7 @@ export function pruneNetworks(
       !network.spec.Ingress &&
       !isPredefinedNetwork(network) &&
       network.spec.Owner?.FrontEnd !== "kubernetes" &&
-      matchesSelector(selector, network.spec.Labels) &&
+      matchesRequirements(selector, network.spec.Labels) &&
       network.createdAt <= until &&
       describeNetworkUse(tx.base, network) === undefined,
   );

@@ -16,7 +16,7 @@ import {
   type TaskSpec,
   type UpdateConfig,
 } from "../../../model/index.ts";
-import { parseConstraint } from "../../plan/index.ts";
+import { isJob, parseConstraint } from "../../plan/index.ts";
 import { invalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { checkModelFields } from "./model-checks.ts";
@@ -43,10 +43,6 @@ export function checkServiceSpec(spec: ServiceSpec): void {
   }
   if (spec.EndpointSpec !== undefined) checkEndpoint(spec.EndpointSpec);
   checkModelFields(spec);
-}
-
-export function isJob({ Mode }: ServiceSpec): boolean {
-  return Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
 }
 
 function checkTask(task: TaskSpec): void {

@@ -7,9 +7,8 @@ import {
   SERVICE_OPTION_LABELS,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import { getJobSchedule } from "../../plan/index.ts";
+import { getJobSchedule, isJob } from "../../plan/index.ts";
 import { badRequest } from "../errors.ts";
-import { isJob } from "./checks.ts";
 
 const LABEL_PREFIX = "kvorum.";
 

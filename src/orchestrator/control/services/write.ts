@@ -7,11 +7,11 @@ import {
   type ServiceSpec,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
+import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
-import { checkServiceSpec, isJob } from "./checks.ts";
+import { checkServiceSpec } from "./checks.ts";
 import { checkIngress, checkNetworks, checkServiceSizeLimits } from "./cluster-checks.ts";
 import { checkDataReferences, checkDependencyCycle, mapContainers } from "./dependencies.ts";
 import { checkLabels } from "./labels.ts";
@@ -64,18 +64,7 @@ export function insertService(
     );
   const inherited = inheritVolumeBindings(tx.view, spec);
   const id = newSwarmId(tx.context.platform.random);
-  tx.put("services", {
-    id,
-    spec,
-    specIndex: 0,
-    previousSpec: undefined,
-    previousSpecIndex: undefined,
-    endpoint: { spec: {}, ports: [], virtualIps: [] },
-    updateStatus: undefined,
-    job: isJob(spec) ? { iteration: 0, startedAt: tx.now } : undefined,
-    versions: [],
-    ...inherited.row,
-  });
+  tx.put("services", { ...buildNewService(id, spec, tx.now), ...inherited.row });
   return { id, warnings: inherited.warnings };
 }
 

@@ -5,18 +5,9 @@ import {
   type PodAffinity,
   type PodAffinityTerm,
   type PodSpec,
-  type SelectorRequirement,
 } from "../../../model/kubernetes/index.ts";
 
 const HOSTNAME_LABEL = "kubernetes.io/hostname";
-const OPERATORS = {
-  In: "in",
-  NotIn: "not-in",
-  Exists: "exists",
-  DoesNotExist: "absent",
-  Gt: "greater",
-  Lt: "less",
-} as const;
 
 export function translatePlacement({
   nodeName,
@@ -25,7 +16,7 @@ export function translatePlacement({
   topologySpreadConstraints = [],
 }: PodSpec): Placement {
   const matchLabels = { ...nodeSelector, ...(nodeName && { [HOSTNAME_LABEL]: nodeName }) };
-  const common = translateRequirements(listRequirements({ matchLabels }));
+  const common = listRequirements({ matchLabels });
   const required = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   const alternatives = required === undefined ? [[]] : translateNodeSelector(required);
   const selectors = alternatives.map((selector) => [...common, ...selector]);
@@ -48,19 +39,13 @@ export function translateNodeSelector({
 }: NodeSelector): readonly LabelSelector[] {
   // The only field that a term can match is the node's name.
   return nodeSelectorTerms.map(({ matchExpressions = [], matchFields = [] }) =>
-    translateRequirements([
-      ...matchExpressions,
-      ...matchFields.map((field) => ({ ...field, key: HOSTNAME_LABEL })),
-    ]),
+    listRequirements({
+      matchExpressions: [
+        ...matchExpressions,
+        ...matchFields.map((field) => ({ ...field, key: HOSTNAME_LABEL })),
+      ],
+    }),
   );
-}
-
-function translateRequirements(requirements: readonly SelectorRequirement[]): LabelSelector {
-  return requirements.map(({ key, operator, values }) => ({
-    Key: key,
-    Operator: OPERATORS[operator],
-    ...(values && { Values: values }),
-  }));
 }
 
 function translateAffinity(
@@ -81,6 +66,6 @@ function translateTerm(
   isRequired: boolean,
 ): readonly TaskAffinity[] {
   if (labelSelector === undefined) return [];
-  const selector = translateRequirements(listRequirements(labelSelector));
+  const selector = listRequirements(labelSelector);
   return [{ Selector: selector, TopologyKey: topologyKey, Effect: effect, Required: isRequired }];
 }

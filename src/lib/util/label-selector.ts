@@ -1,0 +1,43 @@
+import { unreachable } from "./assert.ts";
+
+export interface LabelRequirement {
+  readonly Key: string;
+  readonly Operator: "in" | "not-in" | "exists" | "absent" | "greater" | "less";
+  readonly Values?: readonly string[];
+}
+
+/** Reports whether labels satisfy every requirement. */
+export function matchesRequirements(
+  requirements: readonly LabelRequirement[],
+  labels: Readonly<Record<string, string>>,
+): boolean {
+  return requirements.every((each) =>
+    matchesRequirement(each, Object.hasOwn(labels, each.Key) ? labels[each.Key] : undefined),
+  );
+}
+
+function matchesRequirement(
+  { Operator, Values = [] }: LabelRequirement,
+  value: string | undefined,
+): boolean {
+  switch (Operator) {
+    case "in":
+      return value !== undefined && Values.includes(value);
+    case "not-in":
+      return value === undefined || !Values.includes(value);
+    case "exists":
+      return value !== undefined;
+    case "absent":
+      return value === undefined;
+    case "greater":
+      return parseInteger(value) > parseInteger(Values[0]);
+    case "less":
+      return parseInteger(value) < parseInteger(Values[0]);
+    default:
+      return unreachable(Operator);
+  }
+}
+
+function parseInteger(text = ""): number {
+  return /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
+}

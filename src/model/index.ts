@@ -1,3 +1,4 @@
+export { isProcessImage } from "../lib/util/process-image.ts";
 export * from "./acl.ts";
 export type * from "./acl-calls.ts";
 export { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
@@ -97,7 +98,6 @@ export type * from "./workload/logs.ts";
 export * from "./workload/network-options.ts";
 export * from "./workload/node-labels.ts";
 export type * from "./workload/ownership.ts";
-export { isProcessImage } from "./workload/process-image.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./workload/process-options.ts";
 export * from "./workload/route-label.ts";
 export * from "./workload/routing.ts";

@@ -1,3 +1,5 @@
+import { isPowerfulCapability } from "../../lib/util/capabilities.ts";
+import { isProcessImage } from "../../lib/util/process-image.ts";
 import type { AnyObject } from "./kinds.ts";
 import { type CommonSecurityContext, listContainers, type PodSpec } from "./pod.ts";
 
@@ -32,24 +34,19 @@ export function findPodSpec(
 export function findHostAccess(spec: PodSpec): string | undefined {
   const contexts = listContainers(spec).map(({ securityContext }) => securityContext ?? {});
   const settings = {
+    "image: process": listContainers(spec).some(({ image }) => isProcessImage(image)),
     hostNetwork: spec.hostNetwork,
     hostPID: spec.hostPID,
     hostIPC: spec.hostIPC,
     hostPath: spec.volumes?.some(({ hostPath }) => hostPath !== undefined),
     sysctls: (spec.securityContext?.sysctls?.length ?? 0) > 0,
     privileged: contexts.some(({ privileged }) => privileged),
-    "capabilities.add": contexts.some(({ capabilities }) => capabilities?.add?.some(isPowerful)),
+    "capabilities.add": contexts.some(({ capabilities }) =>
+      capabilities?.add?.some(isPowerfulCapability),
+    ),
     Unconfined: [spec.securityContext ?? {}, ...contexts].some(isUnconfined),
   };
   return Object.entries(settings).find(([, isSet]) => isSet)?.[0];
-}
-
-/**
- * Reports whether adding a capability grants extra privileges. `NET_BIND_SERVICE` does not:
- * containers have it by default, and many Helm charts drop all capabilities and then add it back.
- */
-function isPowerful(capability: string): boolean {
-  return capability.toUpperCase().replace(/^CAP_/, "") !== "NET_BIND_SERVICE";
 }
 
 function isUnconfined({ seccompProfile, appArmorProfile }: CommonSecurityContext): boolean {

@@ -1,5 +1,5 @@
+import { isProcessImage } from "../../lib/util/process-image.ts";
 import { listContainers } from "./instances.ts";
-import { isProcessImage } from "./process-image.ts";
 import type { ContainerSpec, Privileges, TaskSpec } from "./spec.ts";
 
 /**

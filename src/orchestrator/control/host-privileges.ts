@@ -1,3 +1,4 @@
+import { isPowerfulCapability } from "../../lib/util/capabilities.ts";
 import {
   type ContainerSpec,
   isProcessImage,
@@ -64,7 +65,7 @@ function isPrivilegedContainer(container: ContainerSpec): boolean {
   return (
     isProcessImage(Image) ||
     container.Privileged === true ||
-    CapabilityAdd.length > 0 ||
+    CapabilityAdd.some(isPowerfulCapability) ||
     Devices.length > 0 ||
     weakensConfinement(container.Privileges ?? {}) ||
     Mounts.some(mountsHostPath)

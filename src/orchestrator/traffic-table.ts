@@ -302,7 +302,14 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
   const labels = Object.fromEntries(
     Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
   );
-  return { id, name: spec.Name, labels, ports, virtualIps: endpoint.virtualIps };
+  return {
+    id,
+    name: spec.Name,
+    labels,
+    ports,
+    virtualIps: endpoint.virtualIps,
+    ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
+  };
 }
 
 function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: string): Head {

@@ -14,6 +14,8 @@ export interface TrafficService {
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
   /** Tasks that are ready and not about to stop. */
   readonly tasks: readonly TrafficTask[];
+  /** Set if the service runs Kubernetes pods. */
+  readonly runsPods?: true;
   /** Set if the entry describes an endpoint instead of a service. */
   readonly endpoint?: TrafficEndpoint;
 }

@@ -1,11 +1,21 @@
 import { isIPv4 } from "node:net";
 import { containsAddress, parseSubnet } from "../../../lib/util/subnet.ts";
-import type { NetworkRow, TrafficService, TrafficTask } from "../../../model/index.ts";
+import {
+  ENDPOINT_DOMAIN,
+  type NetworkRow,
+  type TrafficService,
+  type TrafficTask,
+} from "../../../model/index.ts";
 import type { VirtualAddresses } from "./interfaces.ts";
 import { diffTasks } from "./task-changes.ts";
 
 /** Name prefix that resolves to a service's task addresses instead of its virtual IP. */
 const TASKS_PREFIX = "tasks.";
+/**
+ * The last search domain of a pod. Docker Engine does not forward a query for a single label from a
+ * container that sets `ndots`, so a pod's query for a Swarm service arrives only with this suffix.
+ */
+const POD_SEARCH_SUFFIX = `.${ENDPOINT_DOMAIN}`;
 
 /**
  * Resolves service names, task names and aliases for containers. Results contain only addresses on
@@ -100,7 +110,10 @@ export class ServiceNames {
    * not visible to that container.
    */
   find(name: string, address: string): readonly string[] | undefined {
-    const query = name.toLowerCase();
+    const full = name.toLowerCase();
+    const [label = ""] = full.split(".", 1);
+    const isPodSearch = full === label + POD_SEARCH_SUFFIX && !this.#byName.has(full);
+    const query = isPodSearch ? label : full;
     const wantsTasks = query.startsWith(TASKS_PREFIX);
     const plain = wantsTasks ? query.slice(TASKS_PREFIX.length) : query;
     const ids = this.#byName.get(plain);
@@ -120,6 +133,8 @@ export class ServiceNames {
         !listNetworkIds(service).some((network) => networks.includes(network))
       )
         continue;
+      // Pods find each other only through Services, which belong to a namespace.
+      if (isPodSearch && service.runsPods) continue;
       isKnown = true;
       const nameQuery = { networks, name: plain, isService: service.name.toLowerCase() === plain };
       const own =

@@ -34,6 +34,20 @@ function service(id: string, name: string, ...tasks: readonly TrafficTask[]): Tr
 }
 
 describe("ServiceNames", () => {
+  it("resolves Swarm services, but not pods, under the last search domain of a pod", () => {
+    const names = new ServiceNames();
+    names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3"])));
+    names.update("s2", {
+      ...service("s2", "db", task("b", ["front", "10.1.0.4"])),
+      runsPods: true,
+    });
+    const find = (name: string) => names.find(name, "10.1.0.9");
+    assert.deepEqual(
+      ["Web.cluster.local", "web.svc.cluster.local", "db.cluster.local", "db"].map(find),
+      [["10.1.0.3"], undefined, undefined, ["10.1.0.4"]],
+    );
+  });
+
   it("resolves service names, aliases and task names on networks shared with the client", () => {
     const names = new ServiceNames();
     names.update(

@@ -18,7 +18,9 @@ import {
 } from "./kubernetes/scenario.ts";
 
 const missing = missingForEngine() ?? findMissingTool();
-const scenarios = listScenarioNames().map(readScenario);
+const scenarios = (["kvorum", "scenarios"] as const).flatMap((group) =>
+  listScenarioNames(group).map((name) => readScenario(name, group)),
+);
 
 /** A manager and a worker, each with a Docker engine. */
 describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
@@ -46,7 +48,8 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
     await buildBusyboxArchive(image);
     await Promise.all(hosts.map((host) => startHost(host, image)));
     const namespace = network.hosts[0]?.namespace ?? "";
-    options = { kubeconfig: await formCluster(hosts), namespace };
+    const agentAddress = `${network.hosts[0]?.address}:8500`;
+    options = { kubeconfig: await formCluster(hosts), namespace, agentAddress };
   });
 
   after(async () => {

@@ -38,7 +38,9 @@ export function expandTemplates(
   };
   const { Expansion = "templates" } = spec;
   const expanded = Expansion === "templates" ? expandContainerSpec(spec, context) : spec;
-  const instance = getInstanceName(task)
+  const hostNetwork = work.assigned.networks.find((network) => network.spec.Driver === "host");
+  const isOnHostNetwork = task.networks.some(({ networkId }) => networkId === hostNetwork?.id);
+  const instance = (isOnHostNetwork ? undefined : getInstanceName(task))
     ?.slice(0, MAX_HOSTNAME_LENGTH)
     .replace(/[-.]+$/, "");
   return {

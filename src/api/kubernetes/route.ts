@@ -40,7 +40,8 @@ export function methodNotAllowed(): StatusError {
 }
 
 function unknownPath(): StatusError {
-  return new StatusError(404, "NotFound", "the server could not find the requested resource");
+  // `kubectl debug` crashes on a 404 without details.
+  return new StatusError(404, "NotFound", "the server could not find the requested resource", {});
 }
 
 function decodeSegment(segment: string): string {

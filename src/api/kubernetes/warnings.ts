@@ -33,6 +33,17 @@ const INERT_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   PersistentVolumeClaim: ["dataSource", "dataSourceRef", "selector"],
   Service: ["externalIPs", "loadBalancerIP", "loadBalancerSourceRanges", "trafficDistribution"],
 };
+const INERT_CONTAINER_FIELDS = [
+  "lifecycle.stopSignal",
+  "resizePolicy",
+  "restartPolicyRules",
+  "volumeDevices",
+  ...["livenessProbe", "readinessProbe", "startupProbe"].flatMap((probe) =>
+    ["httpGet.host", "tcpSocket.host", "terminationGracePeriodSeconds"].map(
+      (field) => `${probe}.${field}`,
+    ),
+  ),
+];
 const INERT_POD_FIELDS = [
   "activeDeadlineSeconds",
   "hostnameOverride",
@@ -47,9 +58,10 @@ const INERT_POD_FIELDS = [
   ...["clusterTrustBundle", "podCertificate", "serviceAccountToken"].map(
     (source) => `volumes[].projected.sources[].${source}`,
   ),
-  ...["lifecycle.stopSignal", "resizePolicy", "restartPolicyRules", "volumeDevices"].flatMap(
-    (field) => [`containers[].${field}`, `initContainers[].${field}`],
-  ),
+  ...INERT_CONTAINER_FIELDS.flatMap((field) => [
+    `containers[].${field}`,
+    `initContainers[].${field}`,
+  ]),
 ];
 
 const PROXY_ANNOTATION =
@@ -67,7 +79,7 @@ export function listWarnings(object: AnyObject): readonly string[] {
     ...(podPath === undefined ? [] : INERT_POD_FIELDS.map((field) => `${podPath}.${field}`)),
   ];
   const inert = paths.filter((path) => isSet(object, path.split("[].")));
-  return [...inert, ...listProxyAnnotations(object)].map(
+  return [...inert, ...listInertValues(object), ...listProxyAnnotations(object)].map(
     (path) => `${path}: Kvorum stores this field, but it has no effect`,
   );
 }
@@ -81,6 +93,15 @@ function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly str
       ? `spec.metrics[${at}]: Kvorum measures only CPU and memory; with this metric, the autoscaler never scales down`
       : [],
   );
+}
+
+/** Returns the paths of the fields that are set to a value that Kvorum does not act on. */
+function listInertValues(object: AnyObject): readonly string[] {
+  if (getPath(object, "spec.internalTrafficPolicy") === "Local")
+    return ["spec.internalTrafficPolicy"];
+  const pod = findPodSpec(object);
+  const wantsClusterDns = pod?.spec.hostNetwork && pod.spec.dnsPolicy === "ClusterFirstWithHostNet";
+  return wantsClusterDns ? [`${pod.path}.dnsPolicy`] : [];
 }
 
 /** Returns the paths of the annotations that configure other ingress controllers. */

@@ -5,6 +5,7 @@ import {
   formatTime,
   getOwn,
   type KubeObject,
+  matchesSelector,
   parseTime,
   type ReplicaSet,
 } from "../../model/kubernetes/index.ts";
@@ -12,6 +13,7 @@ import { recordEvent } from "./events.ts";
 import {
   findCondition,
   findController,
+  isTerminating,
   omitZeros,
   stampConditions,
   toConditionStatus,
@@ -21,13 +23,12 @@ import {
 } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
-import { buildReplicaStatus } from "./replica-sets.ts";
+import { buildReplicaStatus, HASH_LABEL } from "./replica-sets.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveBudget } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
 const REVISION_ANNOTATION = "deployment.kubernetes.io/revision";
-const HASH_LABEL = "pod-template-hash";
 const LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration";
 
 type DeploymentStatus = NonNullable<Deployment["status"]>;
@@ -38,6 +39,7 @@ type DeploymentStatus = NonNullable<Deployment["status"]>;
  */
 export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
   const { spec, metadata } = deployment;
+  adoptReplicaSets(pass, deployment);
   const history = pass
     .list("ReplicaSet")
     .filter((set) => findController(set)?.uid === metadata.uid)
@@ -101,6 +103,15 @@ export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
       conditions: stampConditions(conditions, deployment.status?.conditions, pass.now),
     },
   });
+}
+
+function adoptReplicaSets(pass: Pass, deployment: Deployment): void {
+  const ownerReferences = [toControllerReference(deployment)];
+  for (const set of pass.list("ReplicaSet")) {
+    const isOrphan = findController(set) === undefined && !isTerminating(set);
+    if (isOrphan && matchesSelector(deployment.spec.selector, set.metadata.labels))
+      pass.put(withMetadata(set, { ownerReferences }));
+  }
 }
 
 function getRevisionNumber({ metadata }: KubeObject): number {

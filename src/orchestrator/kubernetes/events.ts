@@ -50,9 +50,8 @@ export function recordWarning(
   message: string,
 ): void {
   const report = { type: "Warning", reason, message } as const;
-  const hasRoom = pass.list("Event").length < MAX_EVENTS_PER_NAMESPACE;
-  if (hasRoom && pass.get("Event", getEventName(about, report)) === undefined)
-    recordEvent(pass, about, report);
+  if (pass.get("Event", getEventName(about, report)) !== undefined) return;
+  if (pass.list("Event").length < MAX_EVENTS_PER_NAMESPACE) recordEvent(pass, about, report);
 }
 
 /** Deletes expired events, and the oldest ones if the namespace has too many. */

@@ -5,7 +5,7 @@ import {
   KINDS,
   type OwnerReference,
 } from "../../model/kubernetes/index.ts";
-import { isTerminating, withoutFinalizer } from "./objects.ts";
+import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 
 export function listNamespacedObjects(pass: Pass): readonly AnyObject[] {
@@ -15,10 +15,11 @@ export function listNamespacedObjects(pass: Pass): readonly AnyObject[] {
 /** Deletes objects whose owners are gone, and carries out orphan and foreground deletions. */
 export function collectGarbage(pass: Pass): void {
   const objects = listNamespacedObjects(pass);
-  const referenced = new Set<string>();
+  const referenced = new Set(
+    objects.flatMap(({ metadata }) => metadata.ownerReferences?.map(({ uid }) => uid) ?? []),
+  );
   for (const object of objects) {
     const references = object.metadata.ownerReferences ?? [];
-    for (const { uid } of references) referenced.add(uid);
     const states = references.map((reference) => getOwnerState(pass, reference));
     if (states.includes("orphaning")) {
       const { ownerReferences: _all, ...metadata } = object.metadata;
@@ -27,7 +28,10 @@ export function collectGarbage(pass: Pass): void {
         ...object,
         metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
       });
-    } else if (states.length > 0 && states.every((state) => state === "gone")) pass.delete(object);
+    } else if (states.length > 0 && !states.includes("present")) {
+      const waits = states.includes("waiting") && referenced.has(object.metadata.uid);
+      pass.delete(waits && !isTerminating(object) ? withForegroundDeletion(object) : object);
+    }
   }
   for (const object of objects) {
     if (!isTerminating(object) || referenced.has(object.metadata.uid)) continue;
@@ -37,15 +41,21 @@ export function collectGarbage(pass: Pass): void {
   }
 }
 
+/** Makes an object wait for its own dependents, so that its owner waits for them too. */
+function withForegroundDeletion<T extends AnyObject>(object: T): T {
+  const { finalizers = [] } = object.metadata;
+  return withMetadata(object, { finalizers: [...new Set([...finalizers, "foregroundDeletion"])] });
+}
+
 function getOwnerState(
   pass: Pass,
   { kind, name, uid }: OwnerReference,
-): "present" | "orphaning" | "gone" {
+): "present" | "orphaning" | "waiting" | "gone" {
   // An owner of an unknown kind cannot be looked up, so its dependents are never collected.
   if (!isKind(kind)) return "present";
   const owner = pass.get(kind, name);
   if (owner?.metadata.uid !== uid) return "gone";
   const finalizers = isTerminating(owner) ? (owner.metadata.finalizers ?? []) : [];
   if (finalizers.includes("orphan")) return "orphaning";
-  return finalizers.includes("foregroundDeletion") ? "gone" : "present";
+  return finalizers.includes("foregroundDeletion") ? "waiting" : "present";
 }

@@ -1,10 +1,17 @@
 import {
+  getOrdinal,
   getResourceId,
   mapTaskContainers,
   type TaskRow,
   type TaskSpec,
 } from "../../model/index.ts";
-import { type Condition, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
+import {
+  type Condition,
+  formatTime,
+  type Job,
+  type PodTemplateSpec,
+  parseTime,
+} from "../../model/kubernetes/index.ts";
 import { recordEvent } from "./events.ts";
 import { findCondition, omitZeros, stampConditions } from "./objects.ts";
 import type { Pass } from "./pass.ts";
@@ -54,7 +61,10 @@ export function reconcileJob(pass: Pass, job: Job): void {
       RestartPolicy: { Condition: "on-failure" },
     }),
   });
-  const live = syncPods(pass, tasks, () => ({ controller: job, template }));
+  const live = syncPods(pass, tasks, (task) => ({
+    controller: job,
+    template: spec.completionMode === "Indexed" ? withIndexMetadata(template, task) : template,
+  }));
   const succeeded = countTasks(tasks, "complete");
   const startTime =
     spec.suspend === true ? undefined : (job.status?.startTime ?? formatTime(pass.now));
@@ -90,6 +100,13 @@ export function reconcileJob(pass: Pass, job: Job): void {
 
 function countTasks(tasks: readonly TaskRow[], state: TaskRow["status"]["state"]): number {
   return tasks.filter(({ status }) => status.state === state).length;
+}
+
+function withIndexMetadata(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {
+  const index = { "batch.kubernetes.io/job-completion-index": String(getOrdinal(task)) };
+  const { labels, annotations } = template.metadata ?? {};
+  const metadata = { labels: { ...labels, ...index }, annotations: { ...annotations, ...index } };
+  return { ...template, metadata };
 }
 
 function withCompletionIndex(task: TaskSpec): TaskSpec {

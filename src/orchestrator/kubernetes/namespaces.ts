@@ -9,13 +9,13 @@ import { expireEvents } from "./events.ts";
 import { collectGarbage, listNamespacedObjects } from "./garbage.ts";
 import { reconcileIngresses } from "./ingresses.ts";
 import { reconcileJob } from "./jobs.ts";
-import { findController, isTerminating } from "./objects.ts";
+import { isTerminating } from "./objects.ts";
+import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
 import type { Pass } from "./pass.ts";
 import { reconcilePods } from "./pods.ts";
 import { reconcileReplicaSet } from "./replica-sets.ts";
 import { reconcileServices } from "./services.ts";
 import { reconcileStatefulSet } from "./stateful-sets.ts";
-import { removeUnusedServices } from "./workloads.ts";
 
 /** Runs every controller on one namespace. Later controllers read what earlier ones staged. */
 export function reconcileNamespace(pass: Pass): void {
@@ -39,9 +39,7 @@ function reconcileWorkloads(pass: Pass): void {
     pass.list(kind).filter((object) => !isTerminating(object));
   for (const deployment of listActive("Deployment")) reconcileDeployment(pass, deployment);
   for (const set of [...listActive("ReplicaSet"), ...listActive("ReplicationController")]) {
-    // Skip ReplicaSets that belong to a Deployment, because the Deployment runs all of their pods
-    // as one service.
-    if (findController(set)?.kind !== "Deployment") reconcileReplicaSet(pass, set);
+    if (!isDeploymentRevision(set)) reconcileReplicaSet(pass, set);
   }
   for (const set of listActive("StatefulSet")) reconcileStatefulSet(pass, set);
   for (const set of listActive("DaemonSet")) reconcileDaemonSet(pass, set);

@@ -1,5 +1,6 @@
+import type { TaskRow } from "../../model/index.ts";
 import type { ContainerStatus, Pod } from "../../model/kubernetes/index.ts";
-import { type EventReport, recordEvent } from "./events.ts";
+import { type EventReport, recordEvent, recordWarning } from "./events.ts";
 import { findCondition } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 
@@ -19,6 +20,13 @@ export function recordPodEvents(pass: Pass, before: Pod, after: Pod): void {
     ),
   ];
   for (const report of reports) if (report !== undefined) recordEvent(pass, after, report);
+}
+
+/** Records why the running containers of a pod fail their probes. */
+export function recordProbeFailures(pass: Pass, pod: Pod, { status }: TaskRow): void {
+  for (const { name, state, ready, message } of status.containers ?? [])
+    if (state === "running" && !ready && message)
+      recordWarning(pass, pod, "Unhealthy", `Container ${name}: ${message}`);
 }
 
 function listStatuses({ status }: Pod): readonly ContainerStatus[] {

@@ -46,8 +46,8 @@ export function buildPodStatus(pass: Pass, pod: Pod, task: TaskRow | undefined):
     stampConditions(conditions, pod.status?.conditions, pass.now);
   const base = { qosClass: getQosClass(pod.spec) };
   if (task === undefined || isUnplaced(task)) {
-    const message = task?.reason?.kind === "pending" ? task.reason.message : undefined;
-    if (message === undefined) return { ...base, phase: "Pending" };
+    const message = task?.status.error;
+    if (!message) return { ...base, phase: "Pending" };
     const unschedulable = {
       type: "PodScheduled",
       status: "False",

@@ -10,9 +10,11 @@ import {
   type KubeObject,
   listContainers,
   type Pod,
+  type PodSpec,
   type PodTemplateSpec,
   TASK_ID_ANNOTATION,
 } from "../../model/kubernetes/index.ts";
+import { getKindType, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import { evictTask, hasEnded, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
 import { getNodeNames } from "./nodes.ts";
 import {
@@ -25,7 +27,7 @@ import {
   withMetadata,
 } from "./objects.ts";
 import type { Pass } from "./pass.ts";
-import { recordPodEvents } from "./pod-events.ts";
+import { recordPodEvents, recordProbeFailures } from "./pod-events.ts";
 import { buildPodStatus, isPodFinished } from "./pod-status.ts";
 import { findPodTask, isDerivedPod } from "./pod-tasks.ts";
 import { getTaskRevision } from "./translate/task.ts";
@@ -122,7 +124,21 @@ function createPod(
     annotations: { ...template.metadata?.annotations, [TASK_ID_ANNOTATION]: task.id },
     ownerReferences: [toControllerReference(controller)],
   });
-  return updatePod(pass, { ...header, spec: template.spec }, task);
+  return updatePod(pass, { ...header, spec: applyPodDefaults(template.spec) }, task);
+}
+
+const podSpecCache = new WeakMap<PodSpec, PodSpec>();
+
+/**
+ * Adds the defaults that a pod has and a template lacks. Otherwise the API would add them on the
+ * first edit, and refuse that as a change of the spec.
+ */
+function applyPodDefaults(spec: PodSpec): PodSpec {
+  const cached = podSpecCache.get(spec);
+  if (cached !== undefined) return cached;
+  const defaulted = normalizeObject({ spec }, getKindType("v1", "Pod"))["spec"] as PodSpec;
+  podSpecCache.set(spec, defaulted);
+  return defaulted;
 }
 
 function updatePod(pass: Pass, pod: Pod, task: TaskRow | undefined): Pod {
@@ -132,7 +148,10 @@ function updatePod(pass: Pass, pod: Pod, task: TaskRow | undefined): Pod {
   const updated = { ...pod, spec, status: buildPodStatus(pass, pod, task) };
   recordPodEvents(pass, pod, updated);
   pass.put(updated);
-  if (task !== undefined && isLive(task) && !isTerminating(pod)) syncTaskLabels(pass, pod, task);
+  if (task !== undefined && isLive(task) && !isTerminating(pod)) {
+    recordProbeFailures(pass, pod, task);
+    syncTaskLabels(pass, pod, task);
+  }
   return updated;
 }
 

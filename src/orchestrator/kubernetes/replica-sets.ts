@@ -1,5 +1,6 @@
 import type { TaskRow } from "../../model/index.ts";
 import type {
+  PodTemplateSpec,
   ReplicaSet,
   ReplicaStatus,
   ReplicationController,
@@ -10,6 +11,8 @@ import { countPods, syncPods } from "./pods.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
+export const HASH_LABEL = "pod-template-hash";
+
 /** Runs a ReplicaSet or ReplicationController. A new template applies only to new pods. */
 export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationController): void {
   const { template, replicas } = set.spec;
@@ -17,7 +20,7 @@ export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationCon
     object: set,
     pod: {
       template,
-      revision: getTemplateRevision(template),
+      revision: getTemplateRevision(omitHashLabel(template)),
       instance: { Prefix: set.metadata.name, Suffix: "id" },
     },
     service: {
@@ -27,6 +30,14 @@ export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationCon
   });
   const live = syncPods(pass, tasks, () => ({ controller: set, template }));
   pass.put({ ...set, status: buildReplicaStatus(pass, set, live) });
+}
+
+/** Restores a Deployment's template, so that its orphaned ReplicaSet keeps the same revision. */
+function omitHashLabel(template: PodTemplateSpec): PodTemplateSpec {
+  const { [HASH_LABEL]: hash, ...labels } = template.metadata?.labels ?? {};
+  return hash === undefined
+    ? template
+    : { ...template, metadata: { ...template.metadata, labels } };
 }
 
 export function buildReplicaStatus(

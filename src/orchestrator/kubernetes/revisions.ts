@@ -1,8 +1,15 @@
 import type { TaskRow } from "../../model/index.ts";
-import { type DaemonSet, getOwn, type StatefulSet } from "../../model/kubernetes/index.ts";
-import { findController, toControllerReference } from "./objects.ts";
+import {
+  type DaemonSet,
+  getOwn,
+  type PodTemplateSpec,
+  type StatefulSet,
+} from "../../model/kubernetes/index.ts";
+import { asFields, getPath, omitFields } from "../../model/kubernetes/schema/index.ts";
+import { findController, hashValue, toControllerReference } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 import { filterByRevision } from "./pods.ts";
+import { getTaskRevision } from "./translate/task.ts";
 import { getTemplateRevision } from "./workloads.ts";
 
 export const REVISION_LABEL = "controller-revision-hash";
@@ -42,4 +49,15 @@ export function recordRevision(
     const users = filterByRevision(live, getOwn(revision.metadata.labels, REVISION_LABEL) ?? "");
     if (users.length === 0) pass.delete(revision);
   }
+}
+
+/** Returns the template that a task runs, which is an older one during a partitioned update. */
+export function findTaskTemplate(pass: Pass, set: StatefulSet, task: TaskRow): PodTemplateSpec {
+  const hash = getTaskRevision(task.spec);
+  const current = set.spec.template;
+  if (hash === getTemplateRevision(current)) return current;
+  const revision = pass.get("ControllerRevision", `${set.metadata.name}-${hash}`);
+  const template = omitFields(asFields(getPath(revision, "data.spec.template")), "$patch");
+  // Users can edit a revision, so its digest must match.
+  return hashValue(template) === hash ? (template as object as PodTemplateSpec) : current;
 }

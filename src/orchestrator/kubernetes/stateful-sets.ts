@@ -4,7 +4,7 @@ import { findDefaultClassName } from "./claims.ts";
 import { omitZeros, toControllerReference } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
-import { REVISION_LABEL, recordRevision } from "./revisions.ts";
+import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
@@ -18,7 +18,9 @@ export function reconcileStatefulSet(pass: Pass, set: StatefulSet): void {
   const tasks = syncService(pass, {
     object: set,
     pod: {
-      template: withTemplateLabels(buildTemplate(set, ""), { [REVISION_LABEL]: updateRevision }),
+      template: withTemplateLabels(buildTemplate(set, spec.template, ""), {
+        [REVISION_LABEL]: updateRevision,
+      }),
       revision,
       instance: { Prefix: metadata.name, Suffix: "ordinal" },
     },
@@ -38,10 +40,8 @@ export function reconcileStatefulSet(pass: Pass, set: StatefulSet): void {
       "statefulset.kubernetes.io/pod-name": `${metadata.name}-${ordinal}`,
       "apps.kubernetes.io/pod-index": String(ordinal),
     };
-    return {
-      controller: set,
-      template: withTemplateLabels(buildTemplate(set, `-${ordinal}`), labels),
-    };
+    const template = buildTemplate(set, findTaskTemplate(pass, set, task), `-${ordinal}`);
+    return { controller: set, template: withTemplateLabels(template, labels) };
   });
   syncClaims(pass, set, live);
   recordRevision(pass, set, live);
@@ -69,18 +69,22 @@ export function reconcileStatefulSet(pass: Pass, set: StatefulSet): void {
 }
 
 /** Returns the pod template with the set's subdomain and a volume for each claim template. */
-function buildTemplate({ metadata, spec }: StatefulSet, claimSuffix: string): PodTemplateSpec {
+function buildTemplate(
+  { metadata, spec }: StatefulSet,
+  template: PodTemplateSpec,
+  claimSuffix: string,
+): PodTemplateSpec {
   const claims = (spec.volumeClaimTemplates ?? []).map(({ metadata: { name } }) => ({
     name,
     persistentVolumeClaim: { claimName: `${name}-${metadata.name}${claimSuffix}` },
   }));
-  const { hostname: _ignored, volumes = [], ...pod } = spec.template.spec;
+  const { hostname: _ignored, volumes = [], ...pod } = template.spec;
   const all = [
     ...claims,
     ...volumes.filter(({ name }) => !claims.some((claim) => claim.name === name)),
   ];
   return {
-    ...spec.template,
+    ...template,
     spec: {
       ...pod,
       ...(all.length > 0 && { volumes: all }),

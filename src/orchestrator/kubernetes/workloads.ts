@@ -8,14 +8,14 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../model/index.ts";
-import { isKind, type KubeObject, type PodTemplateSpec } from "../../model/kubernetes/index.ts";
+import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.ts";
 import { checkServiceSizeLimits } from "../control/services/cluster-checks.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
-import { findController, hashValue, isTerminating, toOwner } from "./objects.ts";
+import { hashValue, toOwner } from "./objects.ts";
+import { findOrphanedService } from "./orphans.ts";
 import type { Pass } from "./pass.ts";
-import { findPodTask } from "./pod-tasks.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
 
 /** How a Kubernetes object runs as a service. */
@@ -54,48 +54,6 @@ export function syncService(pass: Pass, workload: Workload): readonly TaskRow[] 
     pass.write({ table: "services", seen: row.modifyIndex, put: omitStoreMetadata(updated) });
   }
   return tasks;
-}
-
-/** Removes the services whose owner is gone, unless they still run orphaned pods. */
-export function removeUnusedServices(pass: Pass): void {
-  for (const service of pass.listOwned("services")) {
-    if (hasOwner(pass, service) || hasOrphanedPods(pass, service)) continue;
-    pass.write({ table: "services", seen: service.modifyIndex, delete: service.id });
-  }
-}
-
-function hasOwner(pass: Pass, { spec }: ServiceRow): boolean {
-  const { Kind: kind = "", Name: name = "", Uid: uid } = spec.Owner ?? {};
-  const owner = isKind(kind) ? pass.get(kind, name) : undefined;
-  if (owner === undefined || owner.metadata.uid !== uid) return false;
-  return !isTerminating(owner) || owner.metadata.finalizers?.includes("orphan") === true;
-}
-
-function hasOrphanedPods(pass: Pass, { id }: ServiceRow): boolean {
-  return pass
-    .list("Pod")
-    .some(
-      (pod) =>
-        findController(pod) === undefined &&
-        !isTerminating(pod) &&
-        findPodTask(pass, pod)?.serviceId === id,
-    );
-}
-
-/**
- * Finds the service left behind by an earlier workload with the same kind and name, such as a
- * StatefulSet that was deleted without deleting its pods.
- */
-function findOrphanedService(pass: Pass, { kind, metadata }: KubeObject): ServiceRow | undefined {
-  if (kind === "Job" || kind === "Pod") return undefined;
-  return pass
-    .listOwned("services")
-    .find(
-      (row) =>
-        row.spec.Owner?.Kind === kind &&
-        row.spec.Owner.Name === metadata.name &&
-        hasOrphanedPods(pass, row),
-    );
 }
 
 function buildServiceSpec(

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
-import { findCurrentProgram } from "../../support/programs.ts";
+import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import { sleep } from "../../support/until.ts";
 import { findMismatch, type Scenario, type Step, SUITE_DIRECTORY } from "./scenario.ts";
 
@@ -12,6 +12,8 @@ export interface RunOptions {
   readonly kubeconfig: string;
   /** The network namespace in which commands run. */
   readonly namespace?: string;
+  /** The HTTP address of the agent that `kvorum` commands use. */
+  readonly agentAddress?: string;
   /** Leaves out the steps that need real containers. */
   readonly withoutContainers?: boolean;
 }
@@ -63,7 +65,10 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   return failures;
 }
 
-function prepareShell({ name, files }: Scenario, { kubeconfig, namespace }: RunOptions): Shell {
+function prepareShell(
+  { name, files }: Scenario,
+  { kubeconfig, namespace, agentAddress }: RunOptions,
+): Shell {
   const cwd = createTempDirectory("kube");
   cpSync(join(SUITE_DIRECTORY, "files"), cwd, { recursive: true });
   for (const [path, text] of new Map([...files, ["kubeconfig", kubeconfig]])) {
@@ -72,11 +77,12 @@ function prepareShell({ name, files }: Scenario, { kubeconfig, namespace }: RunO
   }
   const toolDirectories = TOOLS.flatMap((tool) => findCurrentProgram(tool) ?? []).map(dirname);
   const env = {
-    PATH: [...toolDirectories, process.env["PATH"]].join(":"),
+    PATH: [...toolDirectories, dirname(PROGRAM), process.env["PATH"]].join(":"),
     HOME: cwd,
     KUBECONFIG: join(cwd, "kubeconfig"),
     NS: `kit-${name}-${randomBytes(3).toString("hex")}`,
     SUITE: SUITE_DIRECTORY,
+    ...(agentAddress && { KVORUM_HTTP_ADDR: agentAddress }),
   };
   return { prefix: namespace === undefined ? [] : ["ip", "netns", "exec", namespace], cwd, env };
 }

@@ -29,12 +29,15 @@ const STEP_KINDS: Readonly<Record<string, Step["kind"]>> = {
   ">": "prepares",
 };
 
-export function listScenarioNames(): readonly string[] {
-  return readdirSync(join(SUITE_DIRECTORY, "scenarios")).map((file) => file.replace(/\.txt$/, ""));
+/** The directory of a scenario. Those in `kvorum` do not pass on Kubernetes. */
+type ScenarioGroup = "scenarios" | "kvorum";
+
+export function listScenarioNames(group: ScenarioGroup = "scenarios"): readonly string[] {
+  return readdirSync(join(SUITE_DIRECTORY, group)).map((file) => file.replace(/\.txt$/, ""));
 }
 
-export function readScenario(name: string): Scenario {
-  const text = readFileSync(join(SUITE_DIRECTORY, "scenarios", `${name}.txt`), "utf8");
+export function readScenario(name: string, group: ScenarioGroup = "scenarios"): Scenario {
+  const text = readFileSync(join(SUITE_DIRECTORY, group, `${name}.txt`), "utf8");
   const [script = "", ...parts] = text.split(/^=== (.+)\n/m);
   const files = new Map<string, string>();
   for (let at = 0; at < parts.length; at += 2) files.set(parts[at] ?? "", parts[at + 1] ?? "");

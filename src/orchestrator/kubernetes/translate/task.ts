@@ -125,15 +125,18 @@ function buildSharedOptions(pass: Pass, pod: PodContext, isProcess: boolean): Co
   };
 }
 
-/** Returns `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT` for the Services that exist now. */
+/** Returns `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT…` for the Services that exist now. */
 function listServiceLinks(pass: Pass): readonly string[] {
-  return pass
-    .list("Service")
-    .flatMap(({ metadata, spec: { clusterIP = "None", ports: [first] = [] } }) => {
-      if (clusterIP === "None" || first === undefined) return [];
-      const prefix = `${metadata.name.toUpperCase().replaceAll("-", "_")}_SERVICE`;
-      return [`${prefix}_HOST=${clusterIP}`, `${prefix}_PORT=${first.port}`];
-    });
+  const toVariable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
+  return pass.list("Service").flatMap(({ metadata, spec: { clusterIP = "None", ports = [] } }) => {
+    const [first] = ports;
+    if (clusterIP === "None" || first === undefined) return [];
+    const prefix = `${toVariable(metadata.name)}_SERVICE`;
+    const named = ports.flatMap(({ name, port }) =>
+      name ? `${prefix}_PORT_${toVariable(name)}=${port}` : [],
+    );
+    return [`${prefix}_HOST=${clusterIP}`, `${prefix}_PORT=${first.port}`, ...named];
+  });
 }
 
 function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpec["DNSConfig"]> {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
 const listImages = (swarm: KubeSwarm) =>
@@ -80,13 +81,35 @@ describe("Deployments", () => {
     swarm.apply("Deployment", "web", buildWorkload("web:1"));
     await swarm.run(1000);
     swarm.delete("Deployment", "web", ["foregroundDeletion"]);
-    await swarm.run(1500);
+    await swarm.run(1500, () =>
+      assert(swarm.names("Pod").length <= swarm.names("Deployment").length),
+    );
     assert.deepEqual(
       [...swarm.names("Pod"), ...swarm.names("ReplicaSet"), ...swarm.names("Deployment")],
       [],
     );
     assert.equal(swarm.view.services.size, 0);
   });
+
+  for (const image of ["web:1", "web:2"])
+    it(`keeps orphaned pods running, and adopts them for a template with ${image}`, async () => {
+      await using swarm = await KubeSwarm.start();
+      swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
+      await swarm.run(1000);
+      const uids = listUids(swarm);
+      swarm.delete("Deployment", "web", ["orphan"]);
+      await swarm.run(1000);
+      assert.deepEqual([swarm.names("Deployment"), listUids(swarm)], [[], uids]);
+      swarm.apply("Deployment", "web", buildWorkload(image, { replicas: 2 }));
+      await swarm.run(3000);
+      assert.deepEqual(listImages(swarm), [image, image]);
+      assert.equal(
+        listUids(swarm).some((uid) => uids.includes(uid)),
+        image === "web:1",
+      );
+      assert.equal(swarm.get("Deployment", "web")?.status?.availableReplicas, 2);
+      assert.equal(swarm.view.services.size, 1);
+    });
 });
 
 describe("StatefulSets", () => {
@@ -107,6 +130,20 @@ describe("StatefulSets", () => {
     assert.equal(after?.status?.phase, "Running");
     assert.notEqual(after.metadata.uid, before?.metadata.uid);
     assert.equal(after.spec.nodeName, before?.spec.nodeName);
+  });
+
+  it("describes a recreated pod below the partition with its old template", async () => {
+    await using swarm = await KubeSwarm.start();
+    const spec = { replicas: 1, updateStrategy: { rollingUpdate: { partition: 1 } } };
+    swarm.apply("StatefulSet", "db", buildWorkload("db:1", spec));
+    await swarm.run(1000);
+    swarm.apply("StatefulSet", "db", buildWorkload("db:2", spec));
+    await swarm.run(200);
+    swarm.delete("Pod", "db-0");
+    await swarm.run(1500);
+    assert.deepEqual(listImages(swarm), ["db:1"]);
+    const [task] = [...swarm.view.tasks.entries()].map(([, row]) => row).filter(shouldTaskRun);
+    assert.equal(task?.labels?.["statefulset.kubernetes.io/pod-name"], "db-0");
   });
 
   it("keeps a volume claim's data until the claim is deleted and no pod uses the claim", async () => {
@@ -191,7 +228,10 @@ describe("standalone pods and nodes", () => {
     await swarm.run(1000);
     swarm.apply("Pod", "one", {}, { labels: { tier: "front" } });
     await swarm.run(1000);
-    assert.equal(swarm.view.tasks.size, 1);
+    assert.deepEqual(
+      [...swarm.view.tasks.entries()].map(([, { labels }]) => labels),
+      [{ tier: "front" }],
+    );
     assert.equal(swarm.get("Pod", "one")?.status?.phase, "Running");
     swarm.delete("Pod", "one");
     await swarm.run(1000);

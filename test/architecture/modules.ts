@@ -92,6 +92,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "api/client": ["lib/platform/dial", "lib/platform"],
   "api/compose": ["model"],
   "api/consul": [
+    "api/compose",
     "api/docker/swarm",
     "lib/platform",
     "model",

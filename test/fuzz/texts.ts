@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { ExpansionBudget } from "../../src/api/compose/budget.ts";
 import { ComposeError, Diagnostics } from "../../src/api/compose/diagnostics.ts";
 import { createScope } from "../../src/api/compose/project/environment.ts";
 import { mergeMappings } from "../../src/api/compose/project/merge.ts";
@@ -160,7 +161,13 @@ const compose: FuzzTarget = {
   check(input) {
     const diagnostics = new Diagnostics();
     const scope = createScope({ TAG: "2" }, diagnostics);
-    const context = { dialect: "compose", diagnostics, resolvePath: String } as const;
+    const context = {
+      dialect: "compose",
+      diagnostics,
+      resolvePath: String,
+      isUpload: false,
+      budget: new ExpansionBudget(Number.POSITIVE_INFINITY),
+    } as const;
     tryParse(() => {
       for (const tree of parseYaml("file", input.toString("utf8"), diagnostics)) {
         const document = composeFileSchema(interpolateTree(tree, scope), context);

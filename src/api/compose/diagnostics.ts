@@ -13,6 +13,8 @@ export interface Location {
 export interface Diagnostic extends Location {
   readonly severity: "error" | "warning";
   readonly message: string;
+  /** The name of the variable, if the warning is about a variable that is not set. */
+  readonly unsetVariable?: string;
 }
 
 /** Thrown for an invalid project. `diagnostics` lists all errors and warnings that were found. */

@@ -1,3 +1,4 @@
+export { applyWorkload, type ClusterClient, planUpload } from "./deploy-upload.ts";
 export {
   ComposeError,
   createComposeError,
@@ -28,3 +29,4 @@ export {
   STACK_SERVICE_LABEL,
 } from "./translate/context.ts";
 export { type TranslatedService, translateProject, type Workload } from "./translate/project.ts";
+export { translateUpload, type UploadedProject } from "./upload.ts";

@@ -112,7 +112,7 @@ export function planUp(workload: Workload, options: UpOptions): Plan {
   if (orphans.length > 0 && !options.removesOrphans)
     diagnostics.warn(
       NO_LOCATION,
-      `the files no longer define ${orphans.join(", ")}; remove them with --remove-orphans`,
+      `the files no longer define ${orphans.join(", ")}; remove them with ${project.files.host.isUpload ? "the option to remove orphans" : "--remove-orphans"}`,
     );
   const request = {
     namespace: project.name,

@@ -57,6 +57,16 @@ export interface AppliedObject extends ObjectReference {
   /** `replace` removes and recreates a service whose mode changes. */
   readonly action: "create" | "update" | "replace" | "remove" | "unchanged";
   readonly warnings: readonly string[];
+  /** The fields that a dry run would change in an existing service. Older leaders omit it. */
+  readonly changes?: readonly FieldChange[];
+}
+
+/** A changed field of a spec. The values are formatted for display, and are empty if unset. */
+export interface FieldChange {
+  /** A path such as `TaskTemplate.ContainerSpec.Image`. */
+  readonly path: string;
+  readonly before: string;
+  readonly after: string;
 }
 
 export interface ApplyResult {

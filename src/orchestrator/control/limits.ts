@@ -31,3 +31,5 @@ export const MAX_REMOVED_AGENTS = 1_000;
 export const MAX_RETAINED_BINDINGS = 1_000;
 /** Maximum number of objects in one apply request, which is validated without yielding. */
 export const MAX_APPLY_OBJECTS = 1_000;
+/** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */
+export const MAX_CHANGE_VALUE_LENGTH = 300;

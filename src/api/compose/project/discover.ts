@@ -69,9 +69,11 @@ export async function discoverProject(
   const directory = explicit ?? getProjectDirectory(files, paths);
   variables = await addDotEnv(variables, directory);
   const requested = options.name || variables["COMPOSE_PROJECT_NAME"];
+  const { isUpload = false } = files.host;
+  const fallback = isUpload ? "" : posix.basename(directory);
   const name = checkProjectName(
-    requested ||
-      normalizeName((await readDeclaredName(files, paths, variables)) || posix.basename(directory)),
+    requested || normalizeName((await readDeclaredName(files, paths, variables)) || fallback),
+    isUpload ? "in the form or the file" : "with -p",
   );
   return { name, paths, directory, variables: { ...variables, COMPOSE_PROJECT_NAME: name } };
 }
@@ -150,11 +152,11 @@ function normalizeName(name: string): string {
     .replace(/^[_-]+/, "");
 }
 
-/** Returns the name, or throws `ComposeError` if it is not a valid project name. */
-export function checkProjectName(name: string): string {
+/** Returns the name, or throws `ComposeError` if it is invalid. `where` tells how to set another. */
+export function checkProjectName(name: string, where = "with -p"): string {
   if (name !== "" && name === normalizeName(name)) return name;
   throw createComposeError(
     NO_LOCATION,
-    `invalid project name ${JSON.stringify(name)}: set one with -p that has only lowercase letters, digits, hyphens and underscores, and starts with a letter or digit`,
+    `invalid project name ${JSON.stringify(name)}: set one ${where} that has only lowercase letters, digits, hyphens and underscores, and starts with a letter or digit`,
   );
 }

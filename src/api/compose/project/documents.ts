@@ -83,6 +83,8 @@ export class DocumentLoader {
       dialect: this.#dialect,
       diagnostics: this.#diagnostics,
       resolvePath: (relative: string) => this.#files.resolve(relative, unit.directory),
+      isUpload: this.#files.host.isUpload === true,
+      budget: this.#files.budget,
     };
     const documents: ComposeDocument[] = [];
     if (trees.length === 0 || trees.some(({ kind }) => kind !== "map"))
@@ -91,7 +93,10 @@ export class DocumentLoader {
         "a compose file is a mapping with services in it",
       );
     for (const tree of trees) {
-      const document = composeFileSchema(interpolateTree(tree, unit.scope), context);
+      context.budget.spendOn(tree, tree.at);
+      const interpolated = interpolateTree(tree, unit.scope);
+      context.budget.spendOn(interpolated, tree.at);
+      const document = composeFileSchema(interpolated, context);
       // docker stack reads env files before it merges files, and docker compose afterwards.
       const inline = (_key: string, service: ComposeService): Promise<ComposeService> =>
         inlineServiceFiles(service, this.#files, unit.scope, "stack");
@@ -160,6 +165,7 @@ export class DocumentLoader {
         `the service ${JSON.stringify(base.service)} is not defined${suggest(base.service, names)}`,
       );
     const inherited = await this.#extend(source, base.service, unit, [...chain, service]);
+    this.#files.budget.spendOn(inherited, at);
     const merged = this.#merge(inherited, own);
     return withOrigins(merged, { ...getOrigins(merged), at: locate(service) });
   }

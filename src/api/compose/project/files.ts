@@ -1,8 +1,9 @@
 import { posix } from "node:path";
 import { FileError } from "../../../lib/util/file-error.ts";
 import { decodeText } from "../../../lib/util/text-file.ts";
+import { ExpansionBudget } from "../budget.ts";
 import { createComposeError, type Location } from "../diagnostics.ts";
-import { MAX_TEXT_FILE_BYTES } from "../limits.ts";
+import { MAX_TEXT_FILE_BYTES, MAX_UPLOAD_TEXT_BYTES, UPLOAD_BUDGET_VALUES } from "../limits.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
@@ -11,11 +12,19 @@ export const STDIN_PATH = "-";
 /** Placeholder location for errors that do not come from a file, such as an invalid flag. */
 export const NO_LOCATION: Location = { file: "", line: 0, path: "" };
 
+/** Number of bytes of text that cost one value of the `ExpansionBudget` to parse. */
+const PARSED_BYTES_PER_VALUE = 2;
+
 /** The interface through which the loader accesses the file system and the environment. */
 export interface ComposeHost {
   /** The absolute directory against which relative file names are resolved. */
   readonly workingDirectory: string;
   readonly env: Variables;
+  /**
+   * Whether the files were sent to an agent. Their directory then exists on no machine, and stricter
+   * size limits apply.
+   */
+  readonly isUpload?: boolean;
   /**
    * Returns the contents of an absolute path or `STDIN_PATH`, or `undefined` if the file does not
    * exist. Rejects with `FileError` if it cannot be read.
@@ -29,7 +38,7 @@ export interface ComposeHost {
  */
 export function createMemoryHost(
   workingDirectory: string,
-  files: Readonly<Record<string, string>>,
+  files: Readonly<Record<string, string | Uint8Array>>,
   env: Variables = {},
 ): ComposeHost {
   const contents = new Map(
@@ -40,7 +49,7 @@ export function createMemoryHost(
     env,
     async readFile(path) {
       const text = contents.get(path);
-      return text === undefined ? undefined : Buffer.from(text);
+      return typeof text === "string" ? Buffer.from(text) : text;
     },
   };
 }
@@ -48,10 +57,14 @@ export function createMemoryHost(
 /** Reads each file of a project once. Methods reject with a `ComposeError` at location `at`. */
 export class ProjectFiles {
   readonly host: ComposeHost;
+  readonly budget: ExpansionBudget;
   readonly #cache = new Map<string, Promise<Uint8Array | undefined>>();
 
   constructor(host: ComposeHost) {
     this.host = host;
+    this.budget = new ExpansionBudget(
+      host.isUpload ? UPLOAD_BUDGET_VALUES : Number.POSITIVE_INFINITY,
+    );
   }
 
   /** Returns an absolute path. `~` is the home directory. */
@@ -80,15 +93,23 @@ export class ProjectFiles {
 
   async readBytes(path: string, at: Location): Promise<Uint8Array> {
     const bytes = await this.findBytes(path, at);
+    this.budget.spendOn(bytes, at);
     if (bytes !== undefined) return bytes;
-    throw createComposeError(at, `open ${this.getDisplayName(path)}: no such file or directory`);
+    const name = this.getDisplayName(path);
+    throw createComposeError(
+      at,
+      this.host.isUpload
+        ? `the file ${name} was not uploaded; add it under this path`
+        : `open ${name}: no such file or directory`,
+    );
   }
 
   async readText(path: string, at: Location): Promise<string> {
     const bytes = await this.readBytes(path, at);
     const name = this.getDisplayName(path);
-    if (bytes.length > MAX_TEXT_FILE_BYTES)
-      throw createComposeError(at, `${name} is larger than ${MAX_TEXT_FILE_BYTES} bytes`);
+    const limit = this.host.isUpload ? MAX_UPLOAD_TEXT_BYTES : MAX_TEXT_FILE_BYTES;
+    if (bytes.length > limit) throw createComposeError(at, `${name} is larger than ${limit} bytes`);
+    this.budget.spend(bytes.length / PARSED_BYTES_PER_VALUE, at);
     try {
       return decodeText(bytes, name);
     } catch (error) {

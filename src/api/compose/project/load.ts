@@ -1,6 +1,6 @@
 import { type Diagnostic, Diagnostics } from "../diagnostics.ts";
 import type { ComposeDocument } from "../schema/file.ts";
-import { getEntry, getOrigins, withOrigins } from "../schema/origins.ts";
+import { getEntry, getOrigins, locate, withOrigins } from "../schema/origins.ts";
 import { type Dialect, suggest } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
@@ -98,6 +98,7 @@ export async function loadProject(request: LoadRequest): Promise<Project> {
       getScope(`services.${key}`),
       dialect,
     ).catch((error) => diagnostics.record(error));
+    files.budget.spendOn(inlined, locate(service));
     return removeDuplicates(inlined ?? service);
   });
   const findings = new Diagnostics();

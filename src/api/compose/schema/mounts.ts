@@ -96,6 +96,7 @@ export const mountValue: Reader<ComposeMount> = (value, context) => {
   const target = context.dialect === "stack" ? mount.target : posix.resolve("/", mount.target);
   if (type !== "bind") return { ...mount, type, target };
   if (source === "") throw createComposeError(value.at, "a bind mount requires a source");
-  const isFinal = context.dialect === "compose" && source.startsWith("/");
+  // An upload has no directory on a node. Its relative sources stay relative and are refused later.
+  const isFinal = context.isUpload || (context.dialect === "compose" && source.startsWith("/"));
   return { ...mount, target, source: isFinal ? source : context.resolvePath(source) };
 };

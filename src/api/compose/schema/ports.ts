@@ -101,6 +101,7 @@ export const portList: Reader<readonly ComposePort[]> = (list, context) => {
     const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
     const pairs = pairPorts(target, published, value.at, context);
     total += pairs.length;
+    context.budget.spendOn(pairs, value.at);
     const common = {
       protocol,
       mode,

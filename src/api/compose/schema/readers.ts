@@ -1,4 +1,5 @@
 import { findClosestWord } from "../../../lib/util/closest-word.ts";
+import type { ExpansionBudget } from "../budget.ts";
 import { ComposeError, createComposeError, type Diagnostics } from "../diagnostics.ts";
 import { toPlainValue, type YamlValue } from "../syntax/yaml.ts";
 import { getOrigins, type KeyOrigin, type UnsupportedValue, withOrigins } from "./origins.ts";
@@ -13,6 +14,9 @@ export interface ReadContext {
   readonly diagnostics: Diagnostics;
   /** Converts a path in the file to an absolute path. */
   readonly resolvePath: (path: string) => string;
+  /** See `ComposeHost.isUpload`. */
+  readonly isUpload: boolean;
+  readonly budget: ExpansionBudget;
 }
 
 /** Decodes a value. Throws `ComposeError`, or records errors in the context and continues. */

@@ -77,7 +77,12 @@ function expandBraces(body: string, at: Location, scope: VariableScope, depth: n
     }
     default:
       if (value === undefined)
-        scope.diagnostics.warn(at, `the variable ${name} is not set, and expands to nothing`);
+        scope.diagnostics.add({
+          ...at,
+          severity: "warning",
+          message: `the variable ${name} is not set, and expands to nothing`,
+          unsetVariable: name,
+        });
       return value ?? "";
   }
 }

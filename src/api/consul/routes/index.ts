@@ -7,6 +7,7 @@ import { agentHealthRoutes } from "./agent-health.ts";
 import { agentServiceRoutes } from "./agent-services.ts";
 import { agentTokenRoutes } from "./agent-token.ts";
 import { catalogRoutes } from "./catalog.ts";
+import { composeRoutes } from "./compose.ts";
 import { configEntryRoutes } from "./config-entries.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { engineRoutes } from "./engine.ts";
@@ -66,6 +67,7 @@ export const ROUTES: readonly Route[] = [
   ...engineRoutes,
   ...kubernetesRoutes,
   ...workloadRoutes,
+  ...composeRoutes,
   ...streamRoutes,
   ...usageRoutes,
   ...aclRoutes,

@@ -56,7 +56,8 @@ export const workloadRoutes: readonly Route[] = [
   },
 ];
 
-function decodeApplyRequest(body: JsonValue): ApplyRequest {
+/** Validates a request and adds the defaults of its specs. Throws `BadRequestError`. */
+export function decodeApplyRequest(body: unknown): ApplyRequest {
   try {
     return applyRequestSchema(body, "request");
   } catch (error) {

@@ -28,7 +28,7 @@ import { isHostName } from "../services/model-checks.ts";
 import type { Transaction } from "../transaction.ts";
 
 export type Outcome = Pick<AppliedObject, "id" | "action"> &
-  Partial<Pick<AppliedObject, "warnings">>;
+  Partial<Pick<AppliedObject, "warnings" | "changes">>;
 
 const NAME = /^[a-zA-Z0-9][\w.-]{0,252}$/;
 const NETWORK_SETTINGS = ["Driver", "Options", "Internal", "Attachable", "EnableIPv6"] as const;

@@ -19,6 +19,7 @@ import {
   validateService,
 } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
+import { listSpecChanges } from "./changes.ts";
 import type { Outcome } from "./objects.ts";
 
 export function applyService(tx: Transaction, input: ServiceSpec, stored?: ServiceRow): Outcome {
@@ -26,12 +27,17 @@ export function applyService(tx: Transaction, input: ServiceSpec, stored?: Servi
   const scaled = retainAutoscaledReplicas(resolved, stored?.spec);
   const spec = stored === undefined ? scaled.spec : inheritState(scaled.spec, stored.spec);
   const warnings = [...validateService(tx, spec, stored), ...scaled.warnings];
+  const changes =
+    tx.isDryRun && stored !== undefined
+      ? listSpecChanges(tx.view, serviceSpecSchema(stored.spec, "spec"), spec)
+      : [];
+  const details = changes.length === 0 ? {} : { changes };
   if (stored !== undefined && hasSameMode(stored.spec, spec)) {
     // Decode the stored spec before comparing, so that both specs have the same defaults.
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
     if (!isUnchanged)
       reviseService(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
-    return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings };
+    return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings, ...details };
   }
   if (stored !== undefined) deleteService(tx, stored);
   const created = insertService(tx, spec);
@@ -39,6 +45,7 @@ export function applyService(tx: Transaction, input: ServiceSpec, stored?: Servi
     id: created.id,
     action: stored === undefined ? "create" : "replace",
     warnings: [...warnings, ...created.warnings],
+    ...details,
   };
 }
 

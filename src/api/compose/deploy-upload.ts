@@ -1,0 +1,112 @@
+// Plans and deploys an uploaded project. The result equals that of `compose up --pull missing`.
+import { createHash } from "node:crypto";
+import {
+  type AppliedObject,
+  type ApplyRequest,
+  ControlError,
+  type NamespaceContents,
+} from "../../model/index.ts";
+import type { Diagnostic } from "./diagnostics.ts";
+import { isProjectObject, locateFailure, planCleanup, planUp, type ResolvedImage } from "./plan.ts";
+import { STACK_IMAGE_LABEL } from "./translate/context.ts";
+import type { Workload } from "./translate/project.ts";
+
+/** The cluster as the caller's token sees it. */
+export interface ClusterClient {
+  readNamespace(name: string): Promise<NamespaceContents>;
+  countNodes(): Promise<number>;
+  /** Rejects with `ControlError` if the leader refuses the request. */
+  apply(request: ApplyRequest): Promise<readonly AppliedObject[]>;
+}
+
+export interface UploadPlan {
+  /** Identifies the planned changes, so that a deployment can require the plan that was reviewed. */
+  readonly id: string;
+  readonly request: ApplyRequest;
+  readonly objects: readonly AppliedObject[];
+  readonly warnings: readonly Diagnostic[];
+}
+
+/** Plans a deployment with a dry run on the leader. Rejects with `ComposeError` if it is refused. */
+export async function planUpload(
+  cluster: ClusterClient,
+  workload: Workload,
+  removesOrphans: boolean,
+): Promise<UploadPlan> {
+  const { name } = workload.project;
+  const contents = await cluster.readNamespace(name);
+  const current = {
+    ...contents,
+    services: contents.services.filter((row) => isProjectObject(name, row)),
+  };
+  const up = planUp(workload, {
+    current,
+    images: listDeployedImages(workload, current),
+    nodeCount: await cluster.countNodes(),
+    removesOrphans,
+  });
+  const dryRun = (request: ApplyRequest): Promise<readonly AppliedObject[]> =>
+    applyWorkload(cluster, workload, { ...request, dryRun: true });
+  const changes = await dryRun(up.request);
+  const unused = listUnusedObjects(name, contents, changes);
+  const request = { ...up.request, remove: [...(up.request.remove ?? []), ...unused] };
+  const objects = unused.length === 0 ? changes : await dryRun(request);
+  return {
+    id: hashPlan(objects),
+    request,
+    objects,
+    warnings: [...workload.warnings, ...up.warnings],
+  };
+}
+
+/** Applies a request. Rejects with a `ComposeError` at the line of a refused object. */
+export async function applyWorkload(
+  cluster: ClusterClient,
+  workload: Workload,
+  request: ApplyRequest,
+): Promise<readonly AppliedObject[]> {
+  try {
+    return await cluster.apply(request);
+  } catch (error) {
+    const isAboutObject = error instanceof ControlError && error.failure.object !== undefined;
+    throw isAboutObject ? locateFailure(workload, error.failure) : error;
+  }
+}
+
+/** Returns the deployed image of each service whose tag is unchanged, which keeps its digest. */
+function listDeployedImages(
+  workload: Workload,
+  current: NamespaceContents,
+): ReadonlyMap<string, ResolvedImage> {
+  const deployed = new Map(current.services.map(({ spec }) => [spec.Name, spec]));
+  return new Map(
+    workload.services.flatMap(({ key, spec }) => {
+      const before = deployed.get(spec.Name);
+      const reference = before?.TaskTemplate.ContainerSpec?.Image;
+      const isSameTag = before?.Labels[STACK_IMAGE_LABEL] === spec.Labels[STACK_IMAGE_LABEL];
+      return isSameTag && reference !== undefined ? [[key, { reference }]] : [];
+    }),
+  );
+}
+
+/** Lists the secrets, configs and networks that no service will need after the changes. */
+function listUnusedObjects(
+  name: string,
+  current: NamespaceContents,
+  changes: readonly AppliedObject[],
+): NonNullable<ApplyRequest["remove"]> {
+  const actions = new Map(changes.map(({ kind, name, action }) => [`${kind} ${name}`, action]));
+  const services = current.services.flatMap((row) => {
+    const action = actions.get(`service ${row.spec.Name}`);
+    if (action === "remove" || action === "replace") return [];
+    // After an update, a rollback needs the objects of the spec that is current now.
+    return [action === "update" ? { ...row, previousSpec: row.spec } : row];
+  });
+  const { remove = [] } = planCleanup(name, { ...current, services });
+  return remove.filter(({ kind, name }) => !actions.has(`${kind} ${name}`));
+}
+
+function hashPlan(objects: readonly AppliedObject[]): string {
+  const changes = objects.map(({ kind, name, action, changes }) => [kind, name, action, changes]);
+  return createHash("sha256").update(JSON.stringify(changes)).digest("hex").slice(0, 16);
+}

@@ -1,0 +1,129 @@
+import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import {
+  dictionary,
+  flag,
+  optional,
+  record,
+  type Schema,
+  SchemaError,
+  text,
+  throwSchemaError,
+} from "../../../lib/util/schema.ts";
+import { unwrapControlResult } from "../../../model/index.ts";
+import type { ClusterClient, UploadedProject } from "../../compose/index.ts";
+import { decodeBody, jsonBody } from "../body.ts";
+import type { Call } from "../call.ts";
+import { requirePermission } from "../guarded-agent.ts";
+import { readBackend, readOptions, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
+import type { Route, RouteContext } from "../route.ts";
+import { jsonResponse, type RouteResponse } from "../route-response.ts";
+import { decodeApplyRequest } from "./workload.ts";
+
+interface ComposeRequest extends UploadedProject {
+  readonly removeOrphans?: boolean;
+  /** The ID of a plan. The deployment is refused if the plan has changed. */
+  readonly plan?: string;
+}
+
+const base64: Schema<Uint8Array> = (value, path) =>
+  typeof value === "string" && findInvalidBase64Offset(value) === undefined
+    ? Buffer.from(value, "base64")
+    : throwSchemaError("base64", path);
+
+const composeRequestSchema = record<ComposeRequest>({
+  compose: text,
+  name: optional(text),
+  variables: optional(text),
+  files: optional(dictionary(base64)),
+  removeOrphans: optional(flag),
+  plan: optional(text),
+});
+
+const FIELDS =
+  "The file's text in `compose`, and optionally `name`, `variables` (in the syntax of `.env`), `files` (base64 by path) and `removeOrphans`";
+const INVALID = "The project is invalid, and `diagnostics` lists the errors by file and line";
+
+/** Routes that deploy an uploaded Compose file. They never read the agent's files or environment. */
+export const composeRoutes: readonly Route[] = [
+  {
+    method: "POST",
+    path: "/v1/workload/compose/plan",
+    description: "Validate a Compose file and list the changes that deploying it would make",
+    parameters: WRITE_PARAMETERS,
+    body: jsonBody(FIELDS),
+    responses: {
+      200: "The `project`, the ID of the `plan`, its `objects`, and warnings in `diagnostics`",
+      400: INVALID,
+    },
+    handle: (call, context) => handleComposeRequest(call, context, "plan"),
+  },
+  {
+    method: "POST",
+    path: "/v1/workload/compose/deploy",
+    description: "Deploy a Compose file in one transaction",
+    parameters: WRITE_PARAMETERS,
+    body: jsonBody(`${FIELDS}. \`plan\` is the ID of a plan that must still be current`),
+    responses: {
+      200: "The action taken for each object, in the format of a plan",
+      400: INVALID,
+      409: "The plan has changed, and nothing was deployed. The body is the new plan",
+    },
+    handle: (call, context) => handleComposeRequest(call, context, "deploy"),
+  },
+];
+
+async function handleComposeRequest(
+  call: Call,
+  context: RouteContext,
+  action: "plan" | "deploy",
+): Promise<RouteResponse> {
+  // The leader authorizes the changes. This check keeps other callers from using the parser.
+  if (context.config.accessControl) {
+    const authorizer = await context.access.authorizer(call.token);
+    requirePermission(authorizer, authorizer.allowsGlobal("operator", "write"));
+  }
+  const request = decodeBody(call.body, decodeComposeRequest, "invalid JSON: ");
+  const compose = await import("../../compose/index.ts");
+  const cluster = createClusterClient(call, context);
+  try {
+    const workload = await compose.translateUpload(request);
+    const plan = await compose.planUpload(cluster, workload, request.removeOrphans === true);
+    const summary = { project: workload.project.name, plan: plan.id, diagnostics: plan.warnings };
+    if (action === "plan") return respond({ ...summary, objects: plan.objects });
+    if ((request.plan ?? plan.id) !== plan.id)
+      return respond({ ...summary, objects: plan.objects }, 409);
+    const objects = await compose.applyWorkload(cluster, workload, plan.request);
+    return respond({ ...summary, objects });
+  } catch (error) {
+    if (!(error instanceof compose.ComposeError)) throw error;
+    return respond({ message: error.message, diagnostics: error.diagnostics }, 400);
+  }
+}
+
+function decodeComposeRequest(body: JsonValue): ComposeRequest {
+  try {
+    return composeRequestSchema(body, "request");
+  } catch (error) {
+    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
+  }
+}
+
+function createClusterClient(call: Call, context: RouteContext): ClusterClient {
+  const options = readOptions(call, context);
+  return {
+    readNamespace: async (namespace) =>
+      (await readBackend(call, context, "Workload.List", { namespace, options })).value,
+    countNodes: async () =>
+      (await readBackend(call, context, "Swarm.Nodes", { options })).value.length,
+    async apply(apply) {
+      const request = { apply: decodeApplyRequest(apply), options: writeOptions(call, context) };
+      return unwrapControlResult(await context.backend.call("Workload.Apply", request)).objects;
+    },
+  };
+}
+
+function respond(body: object, status = 200): RouteResponse {
+  return jsonResponse(writeJson(body as JsonValue), [], status);
+}

@@ -15,9 +15,11 @@ export function setToken(token: string): void {
 export class ResponseError extends Error {
   override readonly name = "ResponseError";
   readonly status: number;
+  readonly body: string;
   constructor(status: number, text: string) {
     super(parseErrorMessage(text) || t("answeredWith", { status: String(status) }));
     this.status = status;
+    this.body = text;
   }
 }
 

@@ -13,8 +13,15 @@ export interface JournalEvent {
     | "suspicion"
     | "check"
     | "deployment"
+    | "task"
+    | "scale"
     | "key"
     | "restore";
+  /** The number of merged repeats. `Time` is that of the latest. */
+  readonly Count?: number;
+  readonly FirstTime?: string;
+  /** The ID of the first occurrence, which all repeats of an event share. */
+  readonly FirstID?: string;
   readonly Term?: number;
   readonly Leader?: string;
   readonly Candidate?: string;
@@ -27,6 +34,13 @@ export interface JournalEvent {
   readonly Before?: string;
   readonly Output?: string;
   readonly Message?: string;
+  readonly Cause?: string;
+  readonly TaskID?: string;
+  readonly Container?: string;
+  readonly ExitCode?: number | null;
+  readonly From?: number;
+  readonly To?: number;
+  readonly Automatic?: boolean;
   readonly Key?: string;
   readonly Index?: number;
   readonly Value?: string;
@@ -37,12 +51,20 @@ export interface Journal {
   /** Ordered from newest to oldest. */
   readonly events: readonly JournalEvent[];
   readonly state: "loading" | "live" | "lost" | "refused";
+  /** The agent's response, if the state is `refused`. */
+  readonly error?: ResponseError;
 }
 
 const MAX_EVENTS = 500;
 const RETRY_MS = 2_000;
 /** Idle timeout of the stream. The agent sends data at least every five seconds. */
 const IDLE_TIMEOUT_MS = 12_000;
+
+/** Keeps only the newest version of each repeated event. The events are ordered newest first. */
+function dropSuperseded(events: readonly JournalEvent[]): readonly JournalEvent[] {
+  const versions = Map.groupBy(events, ({ ID, FirstID }) => FirstID ?? ID);
+  return [...versions.values()].flatMap((each) => each.slice(0, 1));
+}
 
 /** Streams the journal while the tab is visible, resuming after the last event received. */
 export function useJournal(query: string): Journal {
@@ -56,9 +78,11 @@ export function useJournal(query: string): Journal {
         events:
           events.length === 0
             ? now.events
-            : [...events.toReversed(), ...now.events].slice(0, MAX_EVENTS),
+            : dropSuperseded([...events.toReversed(), ...now.events]).slice(0, MAX_EVENTS),
       }));
-    void follow(query, stop.signal, onEvents, (state) => setJournal((now) => ({ ...now, state })));
+    void follow(query, stop.signal, onEvents, (failure) =>
+      setJournal((now) => ({ ...now, ...failure })),
+    );
     return () => stop.abort();
   }, [query]);
   return journal;
@@ -85,7 +109,7 @@ async function follow(
   query: string,
   signal: AbortSignal,
   onEvents: (events: readonly JournalEvent[]) => void,
-  onState: (state: Journal["state"]) => void,
+  onFailure: (failure: Omit<Journal, "events">) => void,
 ): Promise<void> {
   let last = "";
   while (!signal.aborted) {
@@ -105,7 +129,7 @@ async function follow(
       if (signal.aborted) return;
       if (!hidden.signal.aborted) {
         if (!(error instanceof ResponseError)) markDisconnected();
-        onState(error instanceof ResponseError ? "refused" : "lost");
+        onFailure(error instanceof ResponseError ? { state: "refused", error } : { state: "lost" });
       }
     } finally {
       document.removeEventListener("visibilitychange", onHidden);

@@ -42,6 +42,22 @@ export const KV_MESSAGES = {
   changedAtIndex: { en: "Changed at index", ru: "Индекс изменения", zh: "修改索引" },
   createdAtIndex: { en: "Created at index", ru: "Индекс создания", zh: "创建索引" },
   lockedBy: { en: "Locked by", ru: "Заблокирован", zh: "锁定者" },
+  sessionOnNode: {
+    en: "{name} on node {node}",
+    ru: "{name} на узле {node}",
+    zh: "节点 {node} 上的 {name}",
+  },
+  unnamedSession: {
+    en: "Unnamed session {id}",
+    ru: "Безымянная сессия {id}",
+    zh: "未命名会话 {id}",
+  },
+  unreadableSession: {
+    en: "A session whose details cannot be read ({id})",
+    ru: "Сессия, сведения о которой недоступны ({id})",
+    zh: "无法读取详情的会话（{id}）",
+  },
+  keyValue: { en: "Value", ru: "Значение", zh: "值" },
   nobody: { en: "nobody", ru: "никем", zh: "无" },
   atIndex: { en: "index {index}", ru: "индекс {index}", zh: "索引 {index}" },
   created: { en: "created", ru: "создан", zh: "创建" },

@@ -24,6 +24,7 @@ export function HealthCheckList({ checks }: { readonly checks: readonly HealthCh
           </h3>
           <p>
             {t(check.ServiceID === "" ? "ofTheNode" : "ofTheService")}
+            {check.ServiceName === "" ? "" : ` (${check.ServiceName})`}
             {check.Notes === "" ? "" : `: ${check.Notes}`}
           </p>
           {check.Output.trim() === "" ? null : <pre>{check.Output}</pre>}

@@ -1,6 +1,184 @@
-import { PageTitle } from "../components.tsx";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ResponseError, sendJson, useMutation } from "../api.ts";
+import { ErrorMessage, PageTitle } from "../components.tsx";
 import { t } from "../text.ts";
+import { type AddedFile, AddedFiles, OpenFileInput } from "./compose-files.tsx";
+import { type ComposeResponse, DiagnosticList, PlanList } from "./compose-plan.tsx";
+import { OrchestratorTabs } from "./tasks.tsx";
 
+interface Form {
+  readonly compose: string;
+  readonly name: string;
+  readonly variables: string;
+  readonly files: readonly AddedFile[];
+  readonly removeOrphans: boolean;
+}
+const EMPTY_FORM: Form = { compose: "", name: "", variables: "", files: [], removeOrphans: false };
+
+interface Result extends ComposeResponse {
+  readonly state: "invalid" | "planned" | "outdated" | "deployed";
+  /** The form as it was submitted. */
+  readonly form: Form;
+}
+
+/** Requests a plan, or deploys the plan with the given ID. Rejects unless the agent has a result. */
+async function submit(form: Form, plan?: string): Promise<Result> {
+  const files = Object.fromEntries(form.files.map(({ path, base64 }) => [path, base64]));
+  const path = `v1/workload/compose/${plan === undefined ? "plan" : "deploy"}`;
+  try {
+    const body = { ...form, name: form.name.trim(), files, plan };
+    const response = await sendJson<ComposeResponse>("POST", path, body);
+    return { ...response, form, state: plan === undefined ? "planned" : "deployed" };
+  } catch (error) {
+    if (!(error instanceof ResponseError) || !error.body.startsWith("{")) throw error;
+    const response = JSON.parse(error.body) as ComposeResponse;
+    return { ...response, form, state: error.status === 409 ? "outdated" : "invalid" };
+  }
+}
+
+/** Page that validates a pasted Compose file, shows the plan and then deploys it. */
 export function ComposePage() {
-  return <PageTitle>{t("deployCompose")}</PageTitle>;
+  const [form, setForm] = useState(EMPTY_FORM);
+  const [result, setResult] = useState<Result>();
+  const [isBusy, setBusy] = useState(false);
+  const [run, error] = useMutation();
+  const editor = useRef<HTMLTextAreaElement>(null);
+  const change = (fields: Partial<Form>): void => setForm((now) => ({ ...now, ...fields }));
+  const send = (plan?: string): void =>
+    run(async () => {
+      const paths = form.files.map(({ path }) => path);
+      const name = paths.find((path, index) => paths.indexOf(path) !== index);
+      if (name !== undefined) return t("composeSamePath", { name });
+      setBusy(true);
+      setResult(await submit(form, plan).finally(() => setBusy(false)));
+      return undefined;
+    });
+  // Errors stay visible while the user corrects them, but a plan applies only to its own input.
+  const shown = result?.state === "invalid" || result?.form === form ? result : undefined;
+  return (
+    <>
+      <OrchestratorTabs at="compose" />
+      <PageTitle>{t("deployCompose")}</PageTitle>
+      <form
+        class="fields compose"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!isBusy) send();
+        }}
+      >
+        <div class="fields">
+          <label>
+            {t("composeFile")}
+            <textarea
+              ref={editor}
+              required
+              rows={19}
+              spellcheck={false}
+              value={form.compose}
+              onInput={(event) => change({ compose: event.currentTarget.value })}
+            />
+          </label>
+          <OpenFileInput onText={(compose) => change({ compose })} />
+        </div>
+        <Options form={form} onChange={change} />
+      </form>
+      {shown === undefined ? null : (
+        <ResultView
+          result={shown}
+          isBusy={isBusy}
+          onDeploy={() => send(shown.plan)}
+          onSelectLine={(line) => editor.current && selectLine(editor.current, line)}
+        />
+      )}
+      <ErrorMessage text={error} />
+    </>
+  );
+}
+
+interface OptionsProps {
+  readonly form: Form;
+  readonly onChange: (fields: Partial<Form>) => void;
+}
+
+function Options({ form, onChange }: OptionsProps) {
+  return (
+    <div class="fields">
+      <label>
+        {t("composeProjectName")}
+        <input
+          value={form.name}
+          placeholder={t("composeProjectNameHint")}
+          onInput={(event) => onChange({ name: event.currentTarget.value })}
+        />
+      </label>
+      <label>
+        {t("composeVariables")}
+        <textarea
+          rows={5}
+          spellcheck={false}
+          placeholder="NAME=value"
+          value={form.variables}
+          onInput={(event) => onChange({ variables: event.currentTarget.value })}
+        />
+      </label>
+      <AddedFiles files={form.files} onChange={(files) => onChange({ files })} />
+      <label class="checkbox">
+        <input
+          type="checkbox"
+          checked={form.removeOrphans}
+          onChange={(event) => onChange({ removeOrphans: event.currentTarget.checked })}
+        />
+        {t("composeRemoveOrphans")}
+      </label>
+      <button type="submit" class="main">
+        {t("composeShowPlan")}
+      </button>
+    </div>
+  );
+}
+
+interface ResultProps {
+  readonly result: Result;
+  readonly isBusy: boolean;
+  readonly onDeploy: () => void;
+  readonly onSelectLine: (line: number) => void;
+}
+
+function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
+  const { state, form, diagnostics, objects = [], project: name = "" } = result;
+  const section = useRef<HTMLDivElement>(null);
+  useEffect(() => section.current?.focus(), [result]);
+  const isDeployed = state === "deployed";
+  const hasChanges = objects.some(({ action }) => action !== "unchanged");
+  const list = { diagnostics, source: form.compose, onSelectLine };
+  return (
+    <div ref={section} class="result" tabIndex={-1}>
+      {state === "outdated" ? <p class="notice">{t("composePlanChanged")}</p> : null}
+      <DiagnosticList severity="error" {...list} />
+      {isDeployed ? null : <DiagnosticList severity="warning" {...list} />}
+      {state === "invalid" ? null : (
+        <PlanList
+          title={t(isDeployed ? "composeDeployed" : "composePlanFor", { name })}
+          objects={objects}
+          isDeployed={isDeployed}
+        />
+      )}
+      {state === "invalid" || isDeployed ? null : hasChanges ? (
+        <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
+          {t("composeDeploy")}
+        </button>
+      ) : (
+        <p>{t("composeUpToDate")}</p>
+      )}
+    </div>
+  );
+}
+
+/** Selects a one-based line and scrolls it into view. */
+function selectLine(editor: HTMLTextAreaElement, line: number): void {
+  const lines = editor.value.split("\n");
+  const start = lines.slice(0, line - 1).reduce((offset, text) => offset + text.length + 1, 0);
+  editor.focus();
+  editor.setSelectionRange(start, start + (lines[line - 1] ?? "").length);
+  editor.scrollTop = (editor.scrollHeight * line) / lines.length - editor.clientHeight / 2;
 }

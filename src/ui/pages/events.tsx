@@ -11,6 +11,8 @@ const LANES = {
   members: ["laneMembers", "member,suspicion"],
   checks: ["laneChecks", "check"],
   deployments: ["laneDeployments", "deployment"],
+  tasks: ["laneTasks", "task"],
+  scaling: ["laneScaling", "scale"],
   keys: ["laneKeys", "key"],
 } as const satisfies Record<string, readonly [MessageKey, string]>;
 type Lane = keyof typeof LANES;
@@ -81,8 +83,9 @@ export function ServiceEvents({
   );
 }
 
-function TimeLine({ journal: { events, state } }: { readonly journal: Journal }) {
-  if (state === "refused") return <p class="notice">{t("mayNotSee")}</p>;
+function TimeLine({ journal: { events, state, error } }: { readonly journal: Journal }) {
+  if (state === "refused")
+    return <p class="notice">{error?.status === 403 ? t("mayNotSee") : error?.message}</p>;
   return (
     <>
       {state === "lost" ? <p class="notice">{t("notUpToDate")}</p> : null}
@@ -90,12 +93,12 @@ function TimeLine({ journal: { events, state } }: { readonly journal: Journal })
         <p class="empty">{t(state === "loading" ? "loading" : "nothingHappened")}</p>
       ) : null}
       <ol class="timeline">
-        {collapseRepeats(events).map(({ event, times }) => (
+        {collapseRepeats(events).map(({ event, times, since }) => (
           <li key={event.ID} class={getEventStatus(event)}>
             <time dateTime={event.Time} title={formatElapsed(Date.now() - Date.parse(event.Time))}>
               {formatTime(Date.parse(event.Time))}
             </time>
-            <EventLine event={event} times={times} />
+            <EventLine event={event} times={times} since={since} />
           </li>
         ))}
       </ol>
@@ -103,11 +106,16 @@ function TimeLine({ journal: { events, state } }: { readonly journal: Journal })
   );
 }
 
-/** Collapses consecutive repeats of an event into one line with a count. */
-export function collapseRepeats(
-  events: readonly JournalEvent[],
-): readonly { readonly event: JournalEvent; readonly times: number }[] {
-  const lines: { event: JournalEvent; times: number; of: string }[] = [];
+/** The latest of `times` occurrences of an event, the first of which was at `since`. */
+interface Repeats {
+  readonly event: JournalEvent;
+  readonly times: number;
+  readonly since: string;
+}
+
+/** Collapses consecutive repeats that the agent has not merged, such as writes to a key. */
+function collapseRepeats(events: readonly JournalEvent[]): readonly Repeats[] {
+  const lines: { event: JournalEvent; times: number; since: string; of: string }[] = [];
   for (const event of events) {
     const of = [
       event.Kind,
@@ -118,10 +126,12 @@ export function collapseRepeats(
       event.Name,
       event.Status,
       event.Term,
+      event.FirstID,
     ].join("\n");
     const last = lines.at(-1);
-    if (last?.of === of) last.times += 1;
-    else lines.push({ event, times: 1, of });
+    const { Count: times = 1, FirstTime: since = event.Time } = event;
+    if (last?.of === of) Object.assign(last, { times: last.times + times, since });
+    else lines.push({ event, times, since, of });
   }
   return lines;
 }
@@ -129,6 +139,7 @@ export function collapseRepeats(
 function getEventStatus({ Kind, Change, Status }: JournalEvent): HealthStatus {
   if (Kind === "check")
     return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
+  if (Kind === "task") return "critical";
   if (Kind === "member") return Change === "failed" ? "critical" : "none";
   if (Kind === "suspicion" || Kind === "election" || Kind === "restore") return "warning";
   if (Kind === "deployment")
@@ -164,6 +175,12 @@ const DEPLOYMENT = {
   rollback_paused: "deployRollbackPaused",
   rollback_completed: "deployRolledBack",
 } as const satisfies Record<string, MessageKey>;
+const TASK = {
+  failed: "eventTaskFailed",
+  "out-of-memory": "eventTaskOutOfMemory",
+  rejected: "eventTaskRejected",
+  unhealthy: "eventTaskUnhealthy",
+} as const satisfies Record<string, MessageKey>;
 const CHECK = {
   critical: "checkCritical",
   warning: "checkWarning",
@@ -178,13 +195,30 @@ function lookUpTextName<N extends MessageKey>(
 }
 
 /** Describes an event, with a link to the affected object if it has a page. */
-function EventLine({ event, times }: { readonly event: JournalEvent; readonly times: number }) {
+function EventLine({ event, times, since }: Repeats) {
+  const details = [event.Output, event.Message, event.Cause].filter(Boolean).join(": ");
   return (
     <span>
-      <EventText event={event} /> {times === 1 ? null : <b>{t("times", { n: times })}</b>}
-      {event.Output || event.Message ? <small>{event.Output || event.Message}</small> : null}
+      <EventText event={event} />{" "}
+      {times === 1 ? null : (
+        <>
+          <b>{t("times", { n: times })}</b>{" "}
+          {t("eventSince", { time: formatTime(Date.parse(since)) })}
+        </>
+      )}
+      {details === "" ? null : <small>{details}</small>}
     </span>
   );
+}
+
+/** Returns where a task ran and how it exited, in parentheses, or an empty string if unknown. */
+function formatTaskDetails({ Node, Container, ExitCode }: JournalEvent): string {
+  const parts = [
+    Node && t("eventNode", { name: Node }),
+    Container && t("eventContainer", { name: Container }),
+    typeof ExitCode === "number" && t("eventExitCode", { code: String(ExitCode) }),
+  ].filter(Boolean);
+  return parts.length === 0 ? "" : ` (${parts.join(", ")})`;
 }
 
 function EventText({ event }: { readonly event: JournalEvent }) {
@@ -238,6 +272,24 @@ function EventText({ event }: { readonly event: JournalEvent }) {
         <>
           <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
           {translate(lookUpTextName(DEPLOYMENT, Change))}
+        </>
+      );
+    case "task":
+      return (
+        <>
+          <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
+          {translate(lookUpTextName(TASK, Change))}
+          {formatTaskDetails(event)}
+        </>
+      );
+    case "scale":
+      return (
+        <>
+          <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
+          {t(event.Automatic ? "eventAutoscaled" : "eventScaled", {
+            from: event.From ?? 0,
+            to: event.To ?? 0,
+          })}
         </>
       );
     case "key":

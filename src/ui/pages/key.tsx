@@ -8,6 +8,7 @@ import { buildHref, navigate } from "../router.ts";
 import { decodeBase64, decodeTextValue } from "../rules.ts";
 import { formatBytes, formatTime, t } from "../text.ts";
 import { buildKeyApiPath, buildKeyHref, KeyBreadcrumbs } from "./keys.tsx";
+import { LockHolder } from "./lock-holder.tsx";
 
 interface Entry {
   readonly Key: string;
@@ -144,7 +145,14 @@ function Value({ entry }: { readonly entry: Entry }) {
           [t("size"), formatBytes(decodeBase64(entry.Value ?? "").length)],
           [t("changedAtIndex"), String(entry.ModifyIndex)],
           [t("createdAtIndex"), String(entry.CreateIndex)],
-          [t("lockedBy"), entry.Session ?? t("nobody")],
+          [
+            t("lockedBy"),
+            entry.Session ? (
+              <LockHolder key={entry.Session} sessionId={entry.Session} />
+            ) : (
+              t("nobody")
+            ),
+          ],
         ]}
       />
     </>

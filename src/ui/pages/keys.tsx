@@ -1,4 +1,4 @@
-import { sendJson, useMutation } from "../api.ts";
+import { fetchJson, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage } from "../components.tsx";
 import { buildHref, navigate, useQueryParam } from "../router.ts";
 import { VirtualListPage } from "../rows.tsx";
@@ -71,8 +71,11 @@ function NewKey({ folder }: { readonly folder: string }) {
   const [run, error] = useMutation();
   const create = (form: HTMLFormElement): void =>
     run(async () => {
-      const key = folder + String(new FormData(form).get("name") ?? "");
-      if (!(await sendJson<boolean>("PUT", buildKeyApiPath(key, "cas=0")))) return t("keyIsThere");
+      const fields = new FormData(form);
+      const key = folder + String(fields.get("name") ?? "");
+      const write = { method: "PUT", body: String(fields.get("value") ?? "") };
+      const { value: isCreated } = await fetchJson<boolean>(buildKeyApiPath(key, "cas=0"), write);
+      if (!isCreated) return t("keyIsThere");
       navigate(key.endsWith("/") ? buildKeyHref(key) : buildKeyHref(key, "edit"));
       return undefined;
     });
@@ -87,6 +90,10 @@ function NewKey({ folder }: { readonly folder: string }) {
       <label>
         {t("newKey")}
         <input name="name" required placeholder={t("newKeyHint")} />
+      </label>
+      <label>
+        {t("keyValue")}
+        <textarea name="value" rows={3} spellcheck={false} />
       </label>
       <button type="submit">{t("create")}</button>
       <ErrorMessage text={error} />

@@ -14,6 +14,7 @@ import { type CatalogNode, getWorstStatus, type HealthStatus } from "../rules.ts
 import { type MessageKey, t } from "../text.ts";
 import { UsageCharts } from "../usage/charts.tsx";
 import { HealthCheckList } from "./checks.tsx";
+import { describeSession, type Session } from "./lock-holder.tsx";
 
 interface NodeRow {
   readonly Name: string;
@@ -21,12 +22,8 @@ interface NodeRow {
   readonly Reason: string;
   readonly Address: string;
   readonly Services: number;
-}
-interface Session {
-  readonly ID: string;
-  readonly Name: string;
-  readonly TTL: string;
-  readonly Behavior: string;
+  readonly UnhealthyServices: number;
+  readonly Leader: boolean;
 }
 interface EngineNode {
   readonly ID: string;
@@ -55,16 +52,26 @@ export function NodesPage() {
       states={{}}
       keyOf={({ Name }) => Name}
       empty={t("noneYet")}
-      row={({ Name, Status, Reason, Address, Services }) => (
+      row={({ Name, Status, Reason, Address, Services, UnhealthyServices, Leader }) => (
         <a class="row" href={buildHref("nodes", Name, "health-checks")}>
           <StatusBadge status={Status} />
-          <b>{Name}</b>
+          <b>
+            {Name} {Leader ? <small>★ {t("leader")}</small> : null}
+          </b>
           <span class="more">{Reason || Address}</span>
-          <span class="count">{t("servicesCount", { n: Services })}</span>
+          <span class="count">
+            {t("servicesCount", { n: Services })}
+            {UnhealthyServices === 0 ? "" : `, ${t("unhealthyCount", { n: UnhealthyServices })}`}
+          </span>
         </a>
       )}
     />
   );
+}
+
+/** Returns the status of one service's checks, or of the node's own checks for an empty ID. */
+function getStatusOf({ Checks }: CatalogNode, serviceId: string): HealthStatus {
+  return getWorstStatus((Checks ?? []).filter(({ ServiceID }) => ServiceID === serviceId));
 }
 
 export function NodePage({ name }: { readonly name: string }) {
@@ -88,10 +95,7 @@ export function NodePage({ name }: { readonly name: string }) {
           <>
             <PropertyList
               of={[
-                [
-                  t("state"),
-                  <StatusBadge key="state" status={getWorstStatus(node.Checks ?? [])} />,
-                ],
+                [t("state"), <StatusBadge key="state" status={getStatusOf(node, "")} />],
                 [t("address"), node.Address],
                 ["ID", node.ID],
                 ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
@@ -104,6 +108,7 @@ export function NodePage({ name }: { readonly name: string }) {
             <ul class="plain">
               {(node.Services ?? []).slice(0, MAX_SHOWN).map(({ ID, Service, Port }) => (
                 <li key={ID}>
+                  <StatusBadge status={getStatusOf(node, ID)} />{" "}
                   <a href={buildHref("services", Service, "instances", name, ID, "health-checks")}>
                     {Service}
                   </a>{" "}
@@ -167,10 +172,10 @@ function Tasks({ node: { ID, Version, Spec } }: { readonly node: EngineNode }) {
 
 function Sessions({ sessions }: { readonly sessions: readonly Session[] }) {
   const [run, error] = useMutation();
-  const end = ({ ID, Name }: Session): void =>
+  const end = (session: Session): void =>
     run(async () => {
-      if (confirm(t("endSessionReally", { name: Name || ID })))
-        await sendJson("PUT", `v1/session/destroy/${ID}`);
+      if (confirm(t("endSessionReally", { name: describeSession(session) })))
+        await sendJson("PUT", `v1/session/destroy/${session.ID}`);
       return undefined;
     });
   return (
@@ -180,7 +185,7 @@ function Sessions({ sessions }: { readonly sessions: readonly Session[] }) {
       <ul class="plain">
         {sessions.map((session) => (
           <li key={session.ID}>
-            {session.Name || session.ID}
+            <span title={session.ID}>{describeSession(session)}</span>
             {session.TTL === "" ? "" : `, TTL ${session.TTL}`}, {session.Behavior}{" "}
             <button type="button" onClick={() => end(session)}>
               {t("endSession")}

@@ -130,6 +130,9 @@ export function StacksPage() {
                 <pre>docker stack deploy -c compose.yaml shop</pre>
               </div>
             ) : null}
+            <p>
+              <a href={buildHref("compose")}>{t("deployCompose")}</a>
+            </p>
             {stacks.map(([name, services]) => (
               <article key={name} class="card">
                 <h3>{name}</h3>

@@ -16,6 +16,7 @@ export function OrchestratorTabs({ at }: { readonly at: string }) {
         ["networks", t("networks")],
         ["secrets", t("secrets")],
         ["configs", t("configs")],
+        ["compose", t("composeTab")],
       ]}
     />
   );

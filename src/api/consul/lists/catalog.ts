@@ -1,3 +1,4 @@
+import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
 import type { CatalogNodeDetails, InstanceWithChecks, ReadOptions } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { readBackend, readOptions } from "../reads.ts";
@@ -59,14 +60,18 @@ function serviceRow(name: string, instances: readonly InstanceWithChecks[]): Lis
 }
 
 export const listNodeRows: UiListHandler = async (call, context) => {
-  const { value, meta } = await readBackend(call, context, "Internal.Nodes", {
-    options: readOptions(call, context),
-  });
-  return { rows: value.map(nodeRow), meta };
+  const options = readOptions(call, context);
+  const { value, meta } = await readBackend(call, context, "Internal.Nodes", { options });
+  const leader = await context.backend.call("Status.Leader", { datacenter: options.datacenter });
+  return { rows: value.map((node) => nodeRow(node, leader)), meta };
 };
 
-function nodeRow({ node, services: listServiceRows, checks }: CatalogNodeDetails): ListRow {
-  const { status, check } = findWorstCheck(checks);
+/** Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address. */
+function nodeRow({ node, services, checks }: CatalogNodeDetails, leader: string): ListRow {
+  const { status, check } = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
+  const failing = checks.filter(
+    ({ serviceId, status }) => serviceId !== "" && status !== "passing",
+  );
   return {
     order: node.node,
     status,
@@ -76,7 +81,11 @@ function nodeRow({ node, services: listServiceRows, checks }: CatalogNodeDetails
       Status: status,
       Reason: formatCheckReason(check),
       Address: node.address,
-      Services: listServiceRows.length,
+      Services: services.length,
+      UnhealthyServices: new Set(failing.map(({ serviceId }) => serviceId)).size,
+      Leader: services.some(
+        ({ id, port }) => id === "consul" && bracketIpv6Host(`${node.address}:${port}`) === leader,
+      ),
     }),
   };
 }

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { until } from "../../support/until.ts";
+import { assertAccessible, DevAgent, useBrowser } from "./fixture.ts";
+
+describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
+  const open = useBrowser();
+  const agent = new DevAgent("n1");
+  const remote = new DevAgent("far", () => ["-datacenter=dc2", `-retry-join-wan=${agent.address}`]);
+  const url = (path: string): string => `${agent.origin}/ui/${path}`;
+
+  it("derives a node's status from its own checks, and counts its unhealthy services", async (t) => {
+    const page = await open(t, url("dc1/nodes"));
+    if (page === undefined) return;
+    await agent.call("PUT", "agent/service/register", { Name: "orders", Check: { TTL: "1h" } });
+    await page.getByRole("link", { name: /Passing n1.*2 services, 1 unhealthy/ }).click();
+    await page.getByRole("definition").getByText("Passing").waitFor();
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: /Critical orders/ })
+      .waitFor();
+
+    await page.goBack();
+    await agent.call("PUT", "agent/check/register", { Name: "disk", TTL: "1h" });
+    await page.getByRole("link", { name: /Critical n1.*disk/ }).waitFor();
+    await agent.call("PUT", "agent/check/deregister/disk");
+  });
+
+  it("marks only the leader in the node list", async (t) => {
+    const page = await open(t, url("dc1/nodes"));
+    if (page === undefined) return;
+    await agent.call("PUT", "catalog/register", { Node: "external", Address: agent.address });
+    await page.getByRole("link", { name: /external/ }).waitFor();
+    await page.getByRole("link", { name: /n1.*Leader/ }).waitFor();
+    assert.equal(await page.getByRole("link", { name: /Leader/ }).count(), 1);
+  });
+
+  it("names the holder of a lock, also if its session has no name", async (t) => {
+    const page = await open(t, url("dc1/kv/lock/edit"));
+    if (page === undefined) return;
+    for (const Name of ["billing-worker", ""]) {
+      const { ID } = JSON.parse(await agent.call("PUT", "session/create", { Name }));
+      await agent.call("PUT", `kv/lock?acquire=${ID}`);
+      const description = Name || `Unnamed session ${ID.slice(0, 8)}`;
+      await page.getByRole("link", { name: `${description} on node n1` }).click();
+      await page.getByRole("listitem").getByText(description).waitFor();
+      await page.goBack();
+      await agent.call("PUT", `kv/lock?release=${ID}`);
+    }
+    await page.getByText("nobody").waitFor();
+  });
+
+  it("creates a key with its value at Consul's URL, and never overwrites one", async (t) => {
+    const page = await open(t, url("dc1/kv/config/create"));
+    if (page === undefined) return;
+    const create = async (value: string): Promise<void> => {
+      await page.getByRole("textbox", { name: "New key" }).fill("motd");
+      await page.getByRole("textbox", { name: "Value" }).fill(value);
+      await page.getByRole("button", { name: "Create" }).click();
+    };
+    await create("привет\n<b>two</b>");
+    await page.getByRole("heading", { name: "config/motd" }).waitFor();
+    await page.goBack();
+    await create("other");
+    await page.getByText("This key already exists.").waitFor();
+    assert.equal(await agent.call("GET", "kv/config/motd?raw"), "привет\n<b>two</b>");
+  });
+
+  const PAGES = {
+    Settings: ["setting", "settings", "settings/", "dc1/setting", "dc1/settings"],
+    Intentions: [
+      "dc1/intentions",
+      "dc1/intentions/create",
+      "dc1/intentions/0b6e",
+      "dc1/services/orders/intentions",
+      "dc1/services/orders/intentions/create",
+    ],
+    "Page not found": ["dc9", "dc9/nodes", "dc1/nothing", "dc1/cluster/x", "dc1/acls/x"],
+  };
+  for (const [name, paths] of Object.entries(PAGES))
+    it(`shows "${name}" under the local datacenter for ${paths.join(", ")}`, async (t) => {
+      const page = await open(t, url(""));
+      if (page === undefined) return;
+      for (const path of paths) {
+        await page.goto(url(path));
+        await page.getByRole("heading", { name, level: 1 }).waitFor();
+        await page.getByRole("link", { name: "Kvorum dc1" }).waitFor();
+        if (name === "Intentions") await page.getByText("Intentions are not supported").waitFor();
+        if (path.startsWith("dc9")) await page.getByText("no datacenter named “dc9”").waitFor();
+      }
+      await assertAccessible(page);
+    });
+
+  it("reads and writes the datacenter in the URL, and shows no local data under its name", async (t) => {
+    await until("dc2 is reachable", () => agent.call("GET", "catalog/nodes?dc=dc2"));
+    const page = await open(t, url("dc2/nodes"));
+    if (page === undefined) return;
+    await page.getByRole("link", { name: /far.*Leader/ }).waitFor();
+    await page.getByRole("link", { name: "Keys" }).click();
+    await page.getByRole("textbox", { name: "New key" }).fill("region");
+    await page.getByRole("textbox", { name: "Value" }).fill("south");
+    await page.getByRole("button", { name: "Create" }).click();
+    await page.getByRole("heading", { name: "region" }).waitFor();
+    assert.equal(await remote.call("GET", "kv/region?raw"), "south");
+    for (const name of ["Cluster", "Events"]) {
+      await page.getByRole("link", { name }).click();
+      await page.getByRole("heading", { name, level: 1 }).waitFor();
+      await page.getByText("only for its own datacenter, dc1").waitFor();
+    }
+  });
+});

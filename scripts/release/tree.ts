@@ -44,9 +44,10 @@ export function putProgram(folder: string): void {
   put(join(folder, "runtime/LICENSE"), nodeLicence());
 }
 
-/** Installs the man page and shell completions in the standard layout of a `share` directory. */
+/** Installs the man page, shell completions and alert rules in a `share` directory. */
 export function putShare(folder: string, { zsh }: { readonly zsh: string }): void {
   put(join(folder, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
+  put(join(folder, "kvorum/alerts.yml"), join(ROOT, "packaging/prometheus/alerts.yml"));
   putText(join(folder, "bash-completion/completions/kvorum"), buildBashCompletion("kvorum"));
   putText(join(folder, zsh, "_kvorum"), buildZshCompletion("kvorum"));
   putText(join(folder, "fish/vendor_completions.d/kvorum.fish"), buildFishCompletion("kvorum"));

@@ -32,6 +32,7 @@ import {
   type LocalMethodName,
 } from "./endpoints/table.ts";
 import { LeaderForwarder } from "./forward.ts";
+import { registerHealthMetrics } from "./health-metrics.ts";
 import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
 import { createServerJournal, recordJournalEvents } from "./journal.ts";
 import { startLeaderTasks } from "./leader/start.ts";
@@ -102,6 +103,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(onContactLost(raft, platform.clock, () => blocking.failWaiters("contact")));
   scope.use(recordJournalEvents(context, options));
   const leaderDeps = startLeaderTasks(context, options, scope);
+  scope.use(registerHealthMetrics(context, leaderDeps.orchestrator));
   const reads = new ReadRouter({
     state: context.state,
     raft,

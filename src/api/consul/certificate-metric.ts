@@ -1,4 +1,4 @@
-import { getCertificateExpiry } from "../../lib/platform/index.ts";
+import { getCertificateValidity } from "../../lib/platform/index.ts";
 import type { HttpOptions } from "./interfaces.ts";
 
 /** Reports the remaining lifetime of the HTTPS certificate as `agent.tls.cert.expiry`. */
@@ -15,7 +15,10 @@ export class CertificateExpiryMetric implements Disposable {
     // An `auto_encrypt` client has no certificate until the servers issue one.
     if (certificate.length === 0) return;
     const { metrics, clock } = this.#platform;
-    const expiresAt = getCertificateExpiry(certificate);
+    const { expiresAt, lifetimeMs } = getCertificateValidity(certificate);
+    metrics
+      .gauge("agent.tls.cert.lifetime", "Seconds for which the HTTPS certificate was issued")
+      .set(Math.floor(lifetimeMs / 1000));
     const gauge = metrics.gauge(
       "agent.tls.cert.expiry",
       "Seconds until the HTTPS certificate expires",

@@ -79,6 +79,11 @@ export class AgentSecurity {
     return this.#identity;
   }
 
+  /** The PEM certificate that this agent presents to other agents, if any. */
+  get certificate(): string | undefined {
+    return this.#resolved.own?.cert;
+  }
+
   /** The current TLS settings, including reloaded ones. */
   get settings(): RuntimeConfig["tls"] {
     return this.#config.tls;

@@ -58,6 +58,9 @@ export class BackupScheduler {
     this.#prefix = `kvorum-${options.datacenter}-`;
     this.#newestAt = clock.wall();
     this.#age = metrics.gauge("backup.age_seconds", "Age of the newest backup in the directory");
+    metrics
+      .gauge("backup.interval_seconds", "Configured interval between backups")
+      .set(options.settings.intervalMs / 1000);
     this.#failures = metrics.counter("backup.failures", "Scheduled backups that failed");
   }
 

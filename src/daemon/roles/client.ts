@@ -6,6 +6,7 @@ import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend } from "./access/default-token.ts";
 import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
 import { saveRenewedIdentity } from "./auto-config.ts";
+import { registerRpcCertificateMetrics } from "./certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
 import { loadAgentId, requestIdentity, runCertificateRenewal } from "./identity.ts";
 import { startJoins } from "./joins.ts";
@@ -45,6 +46,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       }),
     );
     security.attach(rpc);
+    scope.use(registerRpcCertificateMetrics(security, platform));
     stopping.checkpoint();
     const live = new ReloadableSettings(config, platform, rpc);
     const pools = await openGossipPools({ config, platform, id, rpcAddress: undefined });

@@ -16,6 +16,7 @@ import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
 import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
 import { AutoConfigServer } from "./auto-config-server.ts";
+import { registerRpcCertificateMetrics } from "./certificate-metrics.ts";
 import { serveCertificateRequests } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
 import { startAgentComponents } from "./components.ts";
@@ -104,6 +105,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     stopping.checkpoint();
     const hub = new StateHub(platform);
     security.attach(rpc);
+    scope.use(registerRpcCertificateMetrics(security, platform));
     const usesSwarmCertificates = (): boolean =>
       security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
     scope.use(

@@ -46,7 +46,7 @@ export {
   stopStandbyServer,
 } from "./standby-server.ts";
 export {
-  getCertificateExpiry,
+  getCertificateValidity,
   TlsContext,
   type TlsContextOptions,
   type TlsPeer,

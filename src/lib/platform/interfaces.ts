@@ -257,6 +257,8 @@ export interface GaugeReading {
   readonly value: number;
 }
 
+export type GaugeCollector = () => readonly GaugeReading[] | Promise<readonly GaugeReading[]>;
+
 /**
  * Registers metrics under Consul's dotted telemetry names, such as `raft.commitTime`. A series
  * exists as soon as it is registered.
@@ -271,7 +273,7 @@ export interface Metrics {
    * Adds the gauges that `list` returns to every Prometheus scrape, until the result is disposed of.
    * Use it for series that come and go.
    */
-  collect?(list: () => readonly GaugeReading[]): Disposable;
+  collect?(list: GaugeCollector): Disposable;
 }
 
 /**

@@ -4,7 +4,7 @@ import type {
   Clock,
   Counter,
   Gauge,
-  GaugeReading,
+  GaugeCollector,
   Histogram,
   MetricLabels,
   Metrics,
@@ -40,7 +40,7 @@ export class RealMetrics implements Metrics, MetricsView {
   readonly #families = new Map<string, MetricFamily>();
   readonly #series = new Map<string, Series>();
   readonly #beforeReading = new Set<() => void>();
-  readonly #collectors = new Set<() => readonly GaugeReading[]>();
+  readonly #collectors = new Set<GaugeCollector>();
   readonly #sinkHolder: SampleSink = { sink: undefined };
   #filter = new MetricFilter({ passByDefault: true, rules: [] });
   #interval: number;
@@ -87,7 +87,7 @@ export class RealMetrics implements Metrics, MetricsView {
     return { [Symbol.dispose]: () => void this.#beforeReading.delete(refresh) };
   }
 
-  collect(list: () => readonly GaugeReading[]): Disposable {
+  collect(list: GaugeCollector): Disposable {
     this.#collectors.add(list);
     return { [Symbol.dispose]: () => void this.#collectors.delete(list) };
   }
@@ -176,16 +176,19 @@ export class RealMetrics implements Metrics, MetricsView {
   ): Promise<{ readonly contentType: string; readonly text: string }> {
     // Load the library only on the first scrape.
     const { formatPrometheusText: prometheusText } = await import("./prometheus.ts");
+    const collected = await this.#collectFamilies(isVisible);
     this.refresh();
-    return prometheusText([...this.#families.values(), ...this.#collectFamilies(isVisible)]);
+    return prometheusText([...this.#families.values(), ...collected]);
   }
 
   /** Registers the collected gauges in a registry that lasts for one scrape. */
-  #collectFamilies(isVisible: (labels: MetricLabels) => boolean): Iterable<MetricFamily> {
+  async #collectFamilies(
+    isVisible: (labels: MetricLabels) => boolean,
+  ): Promise<Iterable<MetricFamily>> {
     const scrape = new RealMetrics(this.#options);
     scrape.filter(this.#filter);
     for (const list of this.#collectors)
-      for (const { name, help, labels, value } of list())
+      for (const { name, help, labels, value } of await list())
         if (isVisible(labels)) scrape.gauge(name, help, labels).set(value);
     return scrape.#families.values();
   }

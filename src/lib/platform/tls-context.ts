@@ -216,7 +216,12 @@ function describeKeyPairError(error: unknown): string {
     : message;
 }
 
-/** Returns the time at which a PEM certificate expires, in Unix milliseconds. */
-export function getCertificateExpiry(certificate: string | Uint8Array): number {
-  return Date.parse(new X509Certificate(certificate).validTo);
+/** Returns when a PEM certificate expires, as Unix time, and its whole period of validity. */
+export function getCertificateValidity(certificate: string | Uint8Array): {
+  readonly expiresAt: number;
+  readonly lifetimeMs: number;
+} {
+  const { validFrom, validTo } = new X509Certificate(certificate);
+  const expiresAt = Date.parse(validTo);
+  return { expiresAt, lifetimeMs: expiresAt - Date.parse(validFrom) };
 }

@@ -1,0 +1,103 @@
+# Prometheus alert rules for Kvorum. Scrape every agent, with one job per datacenter.
+# The series start with `consul_`, which is the default of `telemetry.metrics_prefix`.
+groups:
+  - name: kvorum-quorum
+    rules:
+      - alert: KvorumNoLeader
+        expr: consul_server_has_leader == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Server {{ $labels.instance }} has no leader"
+          description: "It cannot serve writes. Check that most servers are running and can reach each other."
+
+      # A single server never tolerates a failure, so it does not raise this alert. Aggregating keeps
+      # the alert active across a change of leader.
+      - alert: KvorumNoFailureTolerance
+        expr: |
+          max by (job) (
+            consul_autopilot_failure_tolerance
+              and consul_server_isLeader == 1
+              and consul_server_voters > 1
+          ) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.job }} loses its quorum if another server fails"
+          description: "Repair the unhealthy server or add one. See: kvorum operator raft list-peers"
+
+  - name: kvorum-nodes
+    rules:
+      - alert: KvorumDiskFilling
+        expr: consul_node_disk_used_bytes / consul_node_disk_capacity_bytes > 0.85
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The data disk of {{ $labels.node }} is {{ $value | humanizePercentage }} full"
+          description: "Free space on the file system of the data directory."
+
+      - alert: KvorumDiskAlmostFull
+        expr: consul_node_disk_used_bytes / consul_node_disk_capacity_bytes > 0.95
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data disk of {{ $labels.node }} is {{ $value | humanizePercentage }} full"
+          description: "A server stops when its disk is full. Free space now."
+
+      # Certificates that the cluster issues can be short-lived, and are renewed at half their
+      # lifetime. These rules therefore also require that less than a quarter of it is left.
+      - alert: KvorumHttpsCertificateExpiring
+        expr: |
+          consul_agent_tls_cert_expiry < 14 * 86400
+            and consul_agent_tls_cert_expiry < consul_agent_tls_cert_lifetime / 4
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The HTTPS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the certificate, then run: kvorum reload"
+
+      - alert: KvorumRpcCertificateExpiring
+        expr: |
+          consul_agent_tls_rpc_cert_expiry < 14 * 86400
+            and consul_agent_tls_rpc_cert_expiry < consul_agent_tls_rpc_cert_lifetime / 4
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The RPC certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the certificate. If the cluster issued it, the agent's log shows why renewal fails."
+
+      # Only the leader saves backups, so the newest one can be on any server.
+      - alert: KvorumBackupTooOld
+        expr: min by (job) (consul_backup_age_seconds) > 2 * max by (job) (consul_backup_interval_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The newest backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
+          description: "The leader's log shows why scheduled backups fail."
+
+  # Only the leader exports these series. Aggregating keeps an alert active across a change of leader.
+  - name: kvorum-services
+    rules:
+      - alert: KvorumServiceCrashLooping
+        expr: max by (job, service) (consul_service_problem{code="crash-loop"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Tasks of service {{ $labels.service }} keep exiting"
+          description: "See: kvorum service logs {{ $labels.service }}"
+
+      - alert: KvorumServiceOutOfMemory
+        expr: max by (job, service) (consul_service_problem{code="out-of-memory"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A task of service {{ $labels.service }} ran out of memory"
+          description: "Raise the service's memory limit or reduce its memory use."

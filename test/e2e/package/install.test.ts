@@ -78,6 +78,8 @@ describe("the npm package installed in an empty directory", () => {
         readFileSync(join(folder, "node_modules/kvorum/dist/licenses.txt"), "utf8"),
         /^koa [\d.]+ \(MIT\)$/m,
       );
+      const alerts = join(folder, "node_modules/kvorum/packaging/prometheus/alerts.yml");
+      assert.match(readFileSync(alerts, "utf8"), /alert: KvorumNoLeader/);
     },
   );
 

@@ -117,6 +117,7 @@ describe("a release", () => {
     for (const name of [
       "lib/systemd/system/kvorum.service",
       "lib/systemd/system/kvorum-tasks.service",
+      "share/kvorum/alerts.yml",
       "share/man/man1/kvorum.1.gz",
       "share/bash-completion/completions/kvorum",
     ])

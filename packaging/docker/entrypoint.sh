@@ -61,7 +61,7 @@ case "${1:-}" in
     mkdir -p "$data_dir" "$config_dir"
     ;;
   acl | catalog | compose | config | connect | debug | event | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
-    leave | lock | login | logout | maint | members | monitor | network | node | operator | reload | rtt | secret | service | services | snapshot | stack | swarm | tls | validate | \
+    leave | lock | login | logout | maint | members | monitor | network | node | operator | reload | rtt | secret | service | services | snapshot | stack | swarm | tls | top | validate | \
     version | watch | why)
     set -- "$program" "$@"
     ;;

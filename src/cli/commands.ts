@@ -336,6 +336,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     stack: stackCommandGroup,
     swarm: swarmCommandGroup,
     tls,
+    top: leafCommand(
+      "Shows the resource usage of nodes, services and tasks",
+      async () => (await import("./top.ts")).topCommand,
+    ),
     validate: leafCommand(
       "Checks configuration files",
       async () => (await import("./consul/validate.ts")).validateCommand,

@@ -14,6 +14,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     "config",
     "network",
     "why",
+    "top",
   ],
   "Store and coordinate": ["kv", "lock", "watch", "event", "exec"],
   "Discover services": ["services", "catalog", "maint", "rtt"],

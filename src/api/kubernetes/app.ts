@@ -6,6 +6,7 @@ import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
 import { findDiscoveryDocument } from "./discovery.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
+import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { findOpenApiDocument } from "./openapi.ts";
 import { authorizePodStream, getPodStreams } from "./pod-streams.ts";
 import { getObject, listObjects } from "./read.ts";
@@ -76,8 +77,10 @@ async function handle(
     if (method !== "GET") throw methodNotAllowed();
     return document;
   }
-  const route = parseRoute(path);
   const query = new URLSearchParams(http.querystring);
+  if (isMetricsPath(path))
+    return readMetrics({ method, path, query, client, now: options.clock.wall() });
+  const route = parseRoute(path);
   if (POD_STREAMS.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });
     http.respond = false;

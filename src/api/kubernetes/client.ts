@@ -3,9 +3,11 @@ import type {
   Backend,
   MethodRequest,
   MethodResponse,
+  NodeUsage,
   ReadOptions,
   ResourceTarget,
   ResourceWriteResult,
+  TaskUsage,
 } from "../../model/index.ts";
 import type { AnyObject } from "../../model/kubernetes/index.ts";
 import {
@@ -73,6 +75,15 @@ export class ResourceClient {
     const object = await this.find(target);
     if (object === undefined) throw notFound(target);
     return object;
+  }
+
+  async listNodeUsage(): Promise<readonly NodeUsage[]> {
+    return this.#backend.call("Usage.Nodes", { options: this.#options });
+  }
+
+  async listTaskUsage(namespace: string): Promise<readonly TaskUsage[]> {
+    const request = { namespace, service: "", node: "", options: this.#options };
+    return this.#backend.call("Usage.Tasks", request);
   }
 
   /** Waits for changes after `index`. Returns no changes if the wait times out or is aborted. */

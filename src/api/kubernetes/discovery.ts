@@ -1,5 +1,6 @@
 import { KINDS, type Kind, KUBERNETES_VERSION } from "../../model/kubernetes/index.ts";
 import { REVIEW_API_VERSION, REVIEW_KIND, REVIEW_PLURAL } from "./access-review.ts";
+import { METRICS_API_VERSION, METRICS_RESOURCES } from "./metrics.ts";
 import {
   API_VERSIONS,
   getApiPath,
@@ -68,7 +69,7 @@ export function findDiscoveryDocument(path: string): object | string | undefined
 }
 
 function buildDocuments(): Map<string, object | string> {
-  const apiVersions = [...API_VERSIONS, REVIEW_API_VERSION];
+  const apiVersions = [...API_VERSIONS, REVIEW_API_VERSION, METRICS_API_VERSION];
   const names = new Set(apiVersions.map((apiVersion) => splitApiVersion(apiVersion).group));
   const groups = [...names].filter(Boolean).map((name) => describeGroup(name, apiVersions));
   const [major, minor] = KUBERNETES_VERSION.slice(1).split(".");
@@ -105,8 +106,11 @@ function listResources(groupVersion: string): object {
     verbs: ["create"],
   };
   const served = SERVED_RESOURCES.filter(({ view }) => view.apiVersion === groupVersion);
-  const resources =
-    groupVersion === REVIEW_API_VERSION ? [review] : served.flatMap(describeResource);
+  const computed = new Map<string, readonly object[]>([
+    [REVIEW_API_VERSION, [review]],
+    [METRICS_API_VERSION, METRICS_RESOURCES],
+  ]);
+  const resources = computed.get(groupVersion) ?? served.flatMap(describeResource);
   return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources };
 }
 

@@ -39,7 +39,7 @@ export function methodNotAllowed(): StatusError {
   return new StatusError(405, "MethodNotAllowed", message);
 }
 
-function unknownPath(): StatusError {
+export function unknownPath(): StatusError {
   // `kubectl debug` crashes on a 404 without details.
   return new StatusError(404, "NotFound", "the server could not find the requested resource", {});
 }

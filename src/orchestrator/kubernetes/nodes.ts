@@ -146,6 +146,7 @@ function buildNode(pass: Pass, row: NodeRow, name: string): Node {
         operatingSystem: Platform?.OS ?? "",
         containerRuntimeVersion: Engine?.EngineVersion ? `docker://${Engine.EngineVersion}` : "",
         kubeletVersion: KUBERNETES_VERSION,
+        machineID: row.id,
       },
     },
   };

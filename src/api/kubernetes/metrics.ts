@@ -1,0 +1,98 @@
+import type { NodeUsage, ResourceUsage, SampleTiming, TaskUsage } from "../../model/index.ts";
+import {
+  type AnyObject,
+  formatTime,
+  getOwn,
+  TASK_ID_ANNOTATION,
+} from "../../model/kubernetes/index.ts";
+import { asList, getPath, StatusError } from "../../model/kubernetes/schema/index.ts";
+import type { ResourceClient } from "./client.ts";
+import { readFlag } from "./request.ts";
+import { methodNotAllowed, parseRoute, unknownPath } from "./route.ts";
+import { parseSelection } from "./selection.ts";
+
+const GROUP = "metrics.k8s.io";
+export const METRICS_API_VERSION = "metrics.k8s.io/v1beta1";
+const PREFIX = `/apis/${METRICS_API_VERSION}/`;
+
+/** The resources that discovery lists for `METRICS_API_VERSION`. */
+export const METRICS_RESOURCES: readonly object[] = [
+  { name: "nodes", kind: "NodeMetrics", namespaced: false },
+  { name: "pods", kind: "PodMetrics", namespaced: true },
+].map((resource) => ({ ...resource, singularName: "", verbs: ["get", "list"] }));
+
+export interface MetricsRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly query: URLSearchParams;
+  readonly client: ResourceClient;
+  /** The current Unix time in milliseconds. */
+  readonly now: number;
+}
+
+/** Returns an object's metrics without their metadata, or `undefined` if it has no recent sample. */
+type Measure = (object: AnyObject) => object | undefined;
+
+export function isMetricsPath(path: string): boolean {
+  return path.startsWith(PREFIX);
+}
+
+/** Serves the Metrics API, which `kubectl top` reads. Objects without a recent sample are omitted. */
+export async function readMetrics(request: MetricsRequest): Promise<object> {
+  const { method, path, query, client, now } = request;
+  // Metrics have the same paths and selectors as the objects that they describe.
+  const { target, subresource } = parseRoute(`/api/v1/${path.slice(PREFIX.length)}`);
+  if (subresource !== undefined || !["Node", "Pod"].includes(target.kind)) throw unknownPath();
+  if (method !== "GET" || readFlag(query, "watch")) throw methodNotAllowed();
+  const selection = parseSelection(target, query);
+  const { objects } = await client.list(selection.target);
+  const measure =
+    target.kind === "Node"
+      ? measureNodes(await client.listNodeUsage(), now)
+      : measurePods(await client.listTaskUsage(selection.target.namespace), now);
+  const items = objects.filter(selection.matches).flatMap((object) => {
+    const { name, namespace, labels } = object.metadata;
+    const metadata = { name, namespace, labels, creationTimestamp: formatTime(now) };
+    const metrics = measure(object);
+    return metrics === undefined ? [] : { metadata, ...metrics };
+  });
+  const envelope = { kind: `${target.kind}Metrics`, apiVersion: METRICS_API_VERSION };
+  if (target.name === "") return { ...envelope, kind: `${envelope.kind}List`, metadata: {}, items };
+  if (items[0] !== undefined) return { ...envelope, ...items[0] };
+  const kind = envelope.kind.toLowerCase();
+  const name = [target.namespace, target.name].filter(Boolean).join("/");
+  const details = { name, group: GROUP, kind };
+  throw new StatusError(404, "NotFound", `${kind}.${GROUP} "${name}" not found`, details);
+}
+
+function measureNodes(nodes: readonly NodeUsage[], now: number): Measure {
+  const samples = new Map(nodes.map(({ nodeId, usage }) => [nodeId, usage]));
+  return (node) => {
+    const sample = samples.get(String(getPath(node, "status.nodeInfo.machineID")));
+    if (!sample || sample.cpuCores === null || sample.memoryBytes === null) return undefined;
+    const { cpuCores, memoryBytes } = sample;
+    return { ...formatTiming(sample, now), usage: formatUsage({ cpuCores, memoryBytes }) };
+  };
+}
+
+function measurePods(tasks: readonly TaskUsage[], now: number): Measure {
+  const samples = new Map(tasks.map(({ id, usage }) => [id, usage]));
+  return (pod) => {
+    const sample = samples.get(getOwn(pod.metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+    if (!sample) return undefined;
+    const [main] = asList(getPath(pod, "spec.containers"));
+    const containers = sample.containers.map((container) => ({
+      name: container.name || getPath(main, "name"),
+      usage: formatUsage(container),
+    }));
+    return { ...formatTiming(sample, now), containers };
+  };
+}
+
+function formatTiming({ ageMs, windowMs }: SampleTiming, now: number): object {
+  return { timestamp: formatTime(now - ageMs), window: `${windowMs / 1_000}s` };
+}
+
+function formatUsage({ cpuCores, memoryBytes }: ResourceUsage): object {
+  return { cpu: `${Math.round(cpuCores * 1e9)}n`, memory: `${Math.round(memoryBytes / 1_024)}Ki` };
+}

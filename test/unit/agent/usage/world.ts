@@ -1,0 +1,142 @@
+import { setImmediate as settle } from "node:timers/promises";
+import { type LocalTasks, UsageMonitor } from "../../../../src/agent/usage/index.ts";
+import type { Logger, UsageCounters, UsageMeter } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { asNodeId } from "../../../../src/lib/util/ids.ts";
+import {
+  type Backend,
+  type ServiceUsageHistory,
+  USAGE_METHODS,
+} from "../../../../src/model/index.ts";
+import type { Member } from "../../../../src/server/index.ts";
+import { readServiceHistory } from "../../../../src/server/usage/history.ts";
+import { UsageStore } from "../../../../src/server/usage/store.ts";
+import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
+
+export const TASK_CORES = 0.25;
+export const TASK_BYTES = 1_000;
+
+const quiet = (): void => undefined;
+const logger: Logger = {
+  named: () => logger,
+  trace: quiet,
+  debug: quiet,
+  info: quiet,
+  warn: quiet,
+  error: quiet,
+};
+
+/** A real monitor on a node whose host uses one core, and whose tasks use `TASK_CORES` each. */
+export class FakeAgent {
+  readonly monitor: UsageMonitor;
+  status: Member["status"] = "alive";
+  isConnected = true;
+  /** When the CPU counters of the containers were last reset. */
+  resetAt = 0;
+  hasVisibleCgroups = true;
+  readonly calls: string[] = [];
+  readonly #world: UsageWorld;
+
+  constructor(world: UsageWorld, node: string, engine: LocalTasks["engine"]) {
+    const { swarm } = world;
+    const { id } = swarm.addNode(node);
+    this.#world = world;
+    this.monitor = new UsageMonitor({
+      agentId: node,
+      node,
+      directory: "/",
+      backend: { call: this.#call.bind(this) as Backend["call"] },
+      meter: this.#createMeter(),
+      clock: swarm.clock,
+      random: { int: () => 0 },
+      members: () => 1,
+      logger,
+    });
+    const list: LocalTasks["list"] = () =>
+      swarm.view
+        .tasksOfNode(id)
+        .filter(({ status }) => status.state === "running")
+        .map((task) => ({ task, targets: [{ kind: "container", name: "", id: task.id, pid: 0 }] }));
+    this.monitor.track({ engine, list });
+  }
+
+  async #call(method: string, request: unknown): Promise<unknown> {
+    if (!this.isConnected) throw new KvorumError("unavailable", "No server is reachable");
+    this.calls.push(method);
+    const { store } = this.#world;
+    return method === "Usage.Report"
+      ? store.record(USAGE_METHODS["Usage.Report"].request(request, "request"))
+      : store.backfill(USAGE_METHODS["Usage.Backfill"].request(request, "request"));
+  }
+
+  #createMeter(): UsageMeter {
+    const { clock } = this.#world.swarm;
+    const readContainer = (): UsageCounters => ({
+      cpuSeconds: (TASK_CORES * (clock.now() - this.resetAt)) / 1_000,
+      memoryBytes: TASK_BYTES,
+    });
+    return {
+      readHost: async () => ({
+        cores: 4,
+        cpuSeconds: clock.now() / 1_000,
+        totalMemoryBytes: 8_000,
+        memoryBytes: 2_000,
+        disk: undefined,
+        diskRead: new Map(),
+        diskWritten: new Map(),
+        networkReceived: new Map([["eth0", clock.now()]]),
+        networkTransmitted: new Map(),
+      }),
+      readContainer: () => (this.hasVisibleCgroups ? readContainer() : undefined),
+      readProcessTrees: async () => new Map(),
+    };
+  }
+}
+
+/** Agents that report to a leader's store, in virtual time. */
+export class UsageWorld implements AsyncDisposable {
+  readonly swarm: FakeSwarm = new FakeSwarm();
+  readonly #agents = new Map<string, FakeAgent>();
+  readonly store: UsageStore = new UsageStore({
+    clock: this.swarm.clock,
+    view: () => this.swarm.view,
+    members: () =>
+      Array.from(this.#agents, ([name, { status }]) => ({ id: asNodeId(name), name, status })),
+  });
+
+  addAgent(name: string, engine?: LocalTasks["engine"]): FakeAgent {
+    const agent = new FakeAgent(this, name, engine);
+    this.#agents.set(name, agent);
+    return agent;
+  }
+
+  /** Creates or scales the service `web`, and waits until its tasks have been sampled. */
+  async deploy(replicas: number): Promise<void> {
+    const spec = { Mode: { Replicated: { Replicas: replicas } } };
+    if (this.swarm.view.idOf("services", "web") === undefined) this.swarm.addService("web", spec);
+    else this.swarm.setService("web", spec);
+    await this.swarm.run(2_000);
+    for (const { monitor } of this.#agents.values()) monitor.notifyTasksAssigned();
+    await this.run(10);
+  }
+
+  async run(seconds: number): Promise<void> {
+    const { clock } = this.swarm;
+    const start = clock.now();
+    for (let second = 0; second <= seconds; second++) {
+      clock.advanceTo(start + second * 1_000);
+      await settle();
+    }
+  }
+
+  readHistory(windowMs: number): ServiceUsageHistory {
+    const history = readServiceHistory(this.store, { service: "web", windowMs });
+    if (history === undefined) throw new Error("The service does not exist");
+    return history;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { monitor } of this.#agents.values()) monitor[Symbol.dispose]();
+    await this.swarm[Symbol.asyncDispose]();
+  }
+}

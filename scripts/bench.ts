@@ -13,7 +13,7 @@
 // gossip, million, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
-// kubernetes.
+// kubernetes, usage, usage-queries.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -44,6 +44,7 @@ import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./ben
 import { benchScheduling } from "./bench/scheduling.ts";
 import { benchStart } from "./bench/start.ts";
 import { benchTraffic } from "./bench/traffic.ts";
+import { benchUsage, benchUsageQueries } from "./bench/usage.ts";
 import { benchWaiting } from "./bench/waiting.ts";
 
 const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
@@ -68,6 +69,8 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   "lost-requests": benchLostRequests,
   encryption: benchEncryption,
   policies: benchPolicies,
+  usage: benchUsage,
+  "usage-queries": benchUsageQueries,
   ingress: benchIngress,
   kubernetes: benchKubernetes,
 };

@@ -204,4 +204,10 @@ export class Flags {
   has(name: string): boolean {
     return this.values.has(name);
   }
+
+  /** Returns a copy in which a flag is not set. */
+  without(name: string): Flags {
+    const values = new Map([...this.values].filter(([key]) => key !== name));
+    return new Flags({ values, rest: this.rest });
+  }
 }

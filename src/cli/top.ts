@@ -24,8 +24,8 @@ export const topCommand: DockerCommand = {
   flags: [
     { name: "format", kind: "string", help: "Output format (default table)", value: "table|json" },
     {
-      name: "project",
-      short: "p",
+      name: "namespace",
+      short: "n",
       kind: "string",
       help: "Show only the services and tasks of a Compose project or Kubernetes namespace",
     },
@@ -38,7 +38,7 @@ export const topCommand: DockerCommand = {
     const sortBy = parseChoice(flags, "sort-by", ["cpu", "memory"]);
     if (flags.string("engine-api") !== "")
       throw new FlagError("top needs the agent's HTTP API; omit --engine-api");
-    const query = { client: api.client, namespace: flags.string("project"), sortBy };
+    const query = { client: api.client, namespace: flags.string("namespace"), sortBy };
     try {
       const { json, text } = await fetchReport(query, kind, name);
       terminal.write(format === "json" ? `${JSON.stringify(json, undefined, 2)}\n` : text);

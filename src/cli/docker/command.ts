@@ -81,7 +81,7 @@ export async function runDockerCommand(
   const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
   using client =
     socket === ""
-      ? await createClientFromFlags(flags, terminal)
+      ? await createClientFromFlags(flags.without("namespace"), terminal)
       : new Client({ address: socket.replace(/^tcp:/, "http:") });
   try {
     return await command.run({

@@ -114,7 +114,7 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
     assert.equal(summary.match(/^\S+ +ok +[\d.]+ \/ \d+ \(\d+%\)/gm)?.length, 3, summary);
     assert.match(summary, /^web +1 +\d\.\d{3} +[\d.]+[KM]iB$/m);
     assert.match(await kvorum("top", "services", "web"), /^TASK .*\nweb\.1 +web .*iB\n$/);
-    const tasks = JSON.parse(await kvorum("top", "tasks", "-p", "shop", "--format", "json"));
+    const tasks = JSON.parse(await kvorum("top", "tasks", "-n", "shop", "--format", "json"));
     assert.deepEqual(
       tasks.map(({ name }: TaskUsage) => name),
       ["pair"],
@@ -128,7 +128,7 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
     const program = findCurrentProgram("kubectl");
     if (program === undefined) return cannotRun(t, "kubectl (kubectl top)");
     const KUBECONFIG = join(server.folder, "kubeconfig");
-    writeFileSync(KUBECONFIG, await kvorum("kubeconfig"), { mode: 0o600 });
+    writeFileSync(KUBECONFIG, await kvorum("kubeconfig", "--namespace=shop"), { mode: 0o600 });
     const env = { KUBECONFIG, HOME: server.folder };
     const top = async (args: string): Promise<string> =>
       (await run(program, ["top", ...args.split(" ")], { env })).stdout;
@@ -136,9 +136,10 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
     assert.equal(nodes.match(/ \d+m +\d+% +\d+Mi +\d+% *$/gm)?.length, 3, nodes);
     assert.match(await top(`node ${server.name}`), /^NAME .*\n\S+ +\d+m .*\n$/);
     assert.match(await top("pods -A"), /^default +single +\d+m +\d+Mi *\nshop +pair +\d+m/m);
-    assert.match(await top("pod single --containers"), /^single +app +\d+m/m);
+    assert.match(await top("pod single -n default --containers"), /^single +app +\d+m/m);
     const containers = await top("pods -A --containers -l tier=front");
     assert.match(containers, /^NAMESPACE .*\nshop +pair +app .*\nshop +pair +proxy .*\n$/);
+    assert.match(await top("pods"), /^NAME .*\npair +\d+m .*\n$/);
     await assert.rejects(top("pod absent"), /NotFound/);
   });
 

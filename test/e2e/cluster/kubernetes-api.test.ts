@@ -71,6 +71,17 @@ describe("Kubernetes API of real servers", { timeout: 300_000 }, () => {
     );
   });
 
+  it("uses a free port on a dev agent if the default port is taken", async () => {
+    await using cluster = await Cluster.plan({ servers: 1, config: { engine: "none" } });
+    const [server] = cluster.servers;
+    assert(server !== undefined);
+    await using blocker = createServer().listen(PORT, server.address);
+    await once(blocker, "listening");
+    server.start(["-dev"]);
+    await using api = await connectApi(server);
+    assert.equal((await api.send("GET", "/version")).status, 200);
+  });
+
   it("limits ACL tokens to their namespaces and enforces the host ACL rule", async () => {
     const tokens = { master: MANAGEMENT_TOKEN, agent: MANAGEMENT_TOKEN };
     const acl = { enabled: true, default_policy: "deny", tokens };

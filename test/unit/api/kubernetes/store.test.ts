@@ -103,6 +103,20 @@ describe("Kubernetes API", () => {
     assert.match(deployment.warnings, /spec\.template\.spec\.priorityClassName/);
   });
 
+  it("warns about a probe's host, and about cluster DNS on the host network", async () => {
+    const spec = buildPodSpec(
+      { livenessProbe: { tcpSocket: { host: "127.0.0.1", port: 80 } } },
+      { hostNetwork: true, dnsPolicy: "ClusterFirstWithHostNet" },
+    );
+    const pod = await api.create(`${CORE}/pods`, { metadata: { name: "on-host" }, spec });
+    assert.match(pod.warnings, /livenessProbe\.tcpSocket\.host.*spec\.dnsPolicy/);
+  });
+
+  it("includes details in the 404 for an unknown subresource, which kubectl debug reads", async () => {
+    const reply = await api.send("GET", `${CORE}/pods/any/ephemeralcontainers`);
+    assert.deepEqual([reply.status, reply.at("details")], [404, {}]);
+  });
+
   it("keeps an object until its finalizers are removed", async () => {
     const path = `${CORE}/configmaps/held`;
     await api.create(`${CORE}/configmaps`, { metadata: { name: "held", finalizers: ["a/b"] } });

@@ -37,6 +37,7 @@ export interface JournalEvent {
   readonly Cause?: string;
   readonly TaskID?: string;
   readonly Container?: string;
+  readonly PreviousRun?: boolean;
   readonly ExitCode?: number | null;
   readonly From?: number;
   readonly To?: number;

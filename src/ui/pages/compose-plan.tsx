@@ -1,4 +1,4 @@
-import { buildHref } from "../router.ts";
+import { buildServiceHref } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 
@@ -119,7 +119,7 @@ export function PlanList({ title, objects, isDeployed }: PlanListProps) {
                 {t(label)}
               </span>{" "}
               {t(KINDS[kind])}{" "}
-              {hasPage ? <a href={buildHref("tasks", name)}>{name}</a> : <b>{name}</b>}
+              {hasPage ? <a href={buildServiceHref(name)}>{name}</a> : <b>{name}</b>}
               {changes.length === 0 ? null : <ChangeList changes={changes} />}
               {warnings.map((warning) => (
                 <p key={warning} class="notice">

@@ -1,9 +1,10 @@
 import { PageTitle } from "../components.tsx";
 import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
-import { buildHref, useQueryParam } from "../router.ts";
+import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
 import { formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
 import { buildKeyHref } from "./keys.tsx";
+import { buildLogsHref } from "./service/logs.tsx";
 
 /** The filter categories and the event kinds in each. */
 const LANES = {
@@ -270,22 +271,29 @@ function EventText({ event }: { readonly event: JournalEvent }) {
     case "deployment":
       return (
         <>
-          <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
+          <a href={buildServiceHref(Service)}>{Service}</a>{" "}
           {translate(lookUpTextName(DEPLOYMENT, Change))}
         </>
       );
     case "task":
       return (
         <>
-          <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
+          <a href={buildServiceHref(Service)}>{Service}</a>{" "}
           {translate(lookUpTextName(TASK, Change))}
-          {formatTaskDetails(event)}
+          {formatTaskDetails(event)}{" "}
+          {Change === "rejected" ? null : (
+            <a
+              href={buildLogsHref(Service, event.TaskID ?? "", event.Container, event.PreviousRun)}
+            >
+              {t("lastLogLines")}
+            </a>
+          )}
         </>
       );
     case "scale":
       return (
         <>
-          <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
+          <a href={buildServiceHref(Service)}>{Service}</a>{" "}
           {t(event.Automatic ? "eventAutoscaled" : "eventScaled", {
             from: event.From ?? 0,
             to: event.To ?? 0,

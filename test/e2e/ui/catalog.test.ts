@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { until } from "../../support/until.ts";
-import { assertAccessible, DevAgent, useBrowser } from "./fixture.ts";
+import { assertAccessible } from "./accessibility.ts";
+import { DevAgent, useBrowser } from "./fixture.ts";
 
 describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
   const open = useBrowser();

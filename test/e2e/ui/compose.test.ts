@@ -6,7 +6,8 @@ import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { PROGRAM } from "../../support/programs.ts";
-import { assertAccessible, DevAgent, tabTo, useBrowser } from "./fixture.ts";
+import { assertAccessible } from "./accessibility.ts";
+import { DevAgent, tabTo, useBrowser } from "./fixture.ts";
 
 const WORKER = `  worker:
     image: process

@@ -1,6 +1,4 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, afterEach, before, type TestContext } from "node:test";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
@@ -11,7 +9,6 @@ import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { openBrowser } from "./browser.ts";
 
-const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const PAGE_TIMEOUT_MS = 90_000;
 
 /** Opens a URL. Reports that the test cannot run, and returns `undefined`, if Chromium is missing. */
@@ -93,20 +90,6 @@ export class DevAgent {
     assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
     return text;
   }
-}
-
-/** Asserts that the page has no WCAG 2.2 AA violation in either theme, and fits its viewport. */
-export async function assertAccessible(page: Page): Promise<void> {
-  if (await page.evaluate(`typeof axe === "undefined"`)) await page.evaluate(AXE);
-  for (const colorScheme of ["light", "dark"] as const) {
-    await page.emulateMedia({ colorScheme });
-    const violations: unknown =
-      await page.evaluate(`axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"] })
-      .then(({ violations }) => violations.map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html }) => html).join(" ")))`);
-    assert.deepEqual(violations, [], `${page.url()}, ${colorScheme}`);
-  }
-  const isTooWide = await page.evaluate("document.documentElement.scrollWidth > innerWidth");
-  assert.equal(isTooWide, false, `${page.url()} is too wide`);
 }
 
 /** Presses Tab until the target has focus. Fails if it is unreachable by keyboard. */

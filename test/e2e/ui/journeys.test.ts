@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it, type TestContext } from "node:test";
-import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
+import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
@@ -9,6 +9,7 @@ import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { openBrowser } from "./browser.ts";
+import { tabTo } from "./fixture.ts";
 
 /** End-to-end user journeys. Elements are located by ARIA role and visible text. */
 describe("the web UI", { timeout: 180_000 }, () => {
@@ -223,13 +224,3 @@ describe("the web UI", { timeout: 180_000 }, () => {
     return (await fetch(`${origin}/v1/kv/${key}?raw`)).text();
   }
 });
-
-/** Presses Tab until the target has focus. Fails if it is unreachable by keyboard. */
-async function tabTo(page: Page, target: Locator): Promise<void> {
-  await target.waitFor();
-  for (let pressed = 0; pressed < 60; pressed++) {
-    if (await target.evaluate((element) => element.matches(":focus"))) return;
-    await page.keyboard.press("Tab");
-  }
-  assert.fail(`Tab does not lead to ${target}`);
-}

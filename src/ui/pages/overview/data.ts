@@ -29,6 +29,7 @@ export interface Problem {
   readonly At?: number;
   readonly TaskID?: string;
   readonly Container?: string;
+  readonly PreviousRun?: boolean;
   readonly ExitCode?: number;
   readonly MemoryBytes?: number;
   readonly Image?: string;

@@ -69,7 +69,9 @@ function ProblemItem({ problem, now }: { readonly problem: Problem; readonly now
       </div>
       <div class="aside">
         {TaskID !== "" && CODES_WITH_LOGS.has(Code) ? (
-          <a href={buildLogsHref(Service, TaskID, Container)}>{t("lastLogLines")}</a>
+          <a href={buildLogsHref(Service, TaskID, Container, problem.PreviousRun)}>
+            {t("lastLogLines")}
+          </a>
         ) : null}
         {At === undefined ? null : (
           <small title={formatTime(At)}>{t("ago", { time: formatElapsed(now - At) })}</small>

@@ -15,9 +15,21 @@ const PAUSE_MS = 2_000;
 /** The view follows new lines while it is scrolled to within this many pixels of the end. */
 const FOLLOW_MARGIN = 24;
 
-/** Builds the URL of the page with a task's last log lines. */
-export function buildLogsHref(service: string, task: string, container = ""): string {
-  const query = new URLSearchParams({ task, ...(container !== "" && { container }) });
+/**
+ * Builds the URL of the page with a task's last log lines. `isPreviousRun` selects the lines from
+ * before the container restarted within its task.
+ */
+export function buildLogsHref(
+  service: string,
+  task: string,
+  container = "",
+  isPreviousRun = false,
+): string {
+  const query = new URLSearchParams({
+    task,
+    ...(container !== "" && { container }),
+    ...(isPreviousRun && { previous: "1" }),
+  });
   return `${buildHref("services", service, "logs")}?${query}`;
 }
 
@@ -25,6 +37,7 @@ export function buildLogsHref(service: string, task: string, container = ""): st
 export function TaskLogsPage({ service }: { readonly service: string }) {
   const [id] = useQueryParam("task");
   const [container] = useQueryParam("container");
+  const [previous] = useQueryParam("previous");
   const task = useWorkload(service).value?.why.tasks.find((each) => each.id === id);
   return (
     <>
@@ -36,7 +49,12 @@ export function TaskLogsPage({ service }: { readonly service: string }) {
       />
       <PageTitle>{t("logsOf", { name: task?.name ?? service })}</PageTitle>
       {task === undefined ? null : <p class="hint-above">{task.text}</p>}
-      <LogView source={`tasks/${encodeURIComponent(id)}`} container={container} tail={MAX_LINES} />
+      <LogView
+        source={`tasks/${encodeURIComponent(id)}`}
+        container={container}
+        isPreviousRun={previous === "1"}
+        tail={MAX_LINES}
+      />
     </>
   );
 }
@@ -63,14 +81,16 @@ interface LogViewProps {
   /** The Engine API path of a service or a task. */
   readonly source: string;
   readonly container?: string;
+  readonly isPreviousRun?: boolean;
   /** The number of lines to request from each task. */
   readonly tail: number;
   /** If set, each line starts with the name of its task. */
   readonly tasks?: readonly ExplainedTask[];
 }
 
-function LogView({ source, container = "", tail, tasks = [] }: LogViewProps) {
+function LogView({ source, container = "", isPreviousRun, tail, tasks = [] }: LogViewProps) {
   const query = new URLSearchParams({ container, tail: String(tail) });
+  if (isPreviousRun) query.set("previous", "1");
   const path = `v1/engine/${source}/logs?stdout=1&stderr=1&timestamps=1&details=1&${query}`;
   const [lines, setLines] = useState<readonly LogLine[]>();
   useEffect(() => {

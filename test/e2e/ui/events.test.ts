@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { assertAccessible } from "./accessibility.ts";
+import { DevAgent, useBrowser } from "./fixture.ts";
+
+describe("the event page of the web UI", { timeout: 300_000 }, () => {
+  const open = useBrowser();
+  const agent = new DevAgent("n1");
+  const deploy = (name: string, service: object): Promise<string> =>
+    agent.call("POST", "workload/compose/deploy", {
+      name,
+      compose: JSON.stringify({ services: { app: { image: "process", ...service } } }),
+    });
+
+  it("shows scaling in each language", async (t) => {
+    for (const scale of [1, 2]) await deploy("shop", { command: ["sleep", "600"], scale });
+    const texts = {
+      "en-US": "was scaled from 1 to 2",
+      "ru-RU": "число реплик изменено с 1 на 2",
+      "zh-CN": "副本数从 1 调整为 2",
+    };
+    for (const [locale, text] of Object.entries(texts)) {
+      const page = await open(t, `${agent.origin}/ui/dc1/events?show=scaling`, { locale });
+      if (page === undefined) return;
+      await page.getByText(`shop_app ${text}`).waitFor();
+    }
+  });
+
+  it("updates one line for a task that keeps failing, and links to its logs", async (t) => {
+    const page = await open(t, `${agent.origin}/ui/dc1/events?show=tasks`);
+    if (page === undefined) return;
+    await deploy("crm", {
+      command: ["sh", "-c", "echo no database; exit 3"],
+      deploy: { restart_policy: { delay: "500ms", max_attempts: 3 } },
+    });
+    const failures = page.getByRole("listitem").filter({ hasText: "crm_app had a task fail" });
+    await failures.getByText(/[3-9] times/).waitFor();
+    assert.equal(await failures.count(), 1);
+    assert.match(await failures.innerText(), /node n1.*exit code 3/);
+    await assertAccessible(page);
+    await failures.getByRole("link", { name: "Last log lines" }).click();
+    await page.getByRole("region", { name: "Logs" }).getByText("no database").waitFor();
+  });
+});

@@ -14,10 +14,11 @@ import { findCurrentProgram } from "../../test/support/programs.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../test/support/tls.ts";
 import { until } from "../../test/support/until.ts";
 import { alternate, type BenchContext } from "./contestants.ts";
-import type { LoadJob } from "./load.ts";
+import type { LoadJob, LoadResult } from "./load.ts";
 
 const CONNECTIONS = 64;
-const WARM_UP_SECONDS = 3;
+/** Node.js optimizes code after a number of calls, so the warm-up is not measured in time. */
+const WARM_UP_REQUESTS = 20_000;
 const PROTOCOLS = ["HTTP", "HTTPS"] as const;
 type Protocol = (typeof PROTOCOLS)[number];
 
@@ -72,7 +73,8 @@ export async function benchIngress(bench: BenchContext): Promise<void> {
 
   for (const protocol of PROTOCOLS) {
     for (const proxy of proxies)
-      await measure({ ...bench, seconds: WARM_UP_SECONDS }, host, proxy, protocol);
+      for (let sent = 0; sent < WARM_UP_REQUESTS; )
+        sent += (await measure(bench, host, proxy, protocol)).count;
     await alternate(bench.rounds, proxies, async (proxy) => {
       const { perSecond, perCpuSecond, p99Ms } = await measure(bench, host, proxy, protocol);
       const { figures } = bench;
@@ -89,7 +91,7 @@ async function measure(
   { address }: ProxyHost,
   proxy: ProxyUnderTest,
   protocol: Protocol,
-): Promise<{ readonly perSecond: number; readonly perCpuSecond: number; readonly p99Ms: number }> {
+): Promise<LoadResult & { readonly perCpuSecond: number }> {
   const job: LoadJob = {
     host: address,
     port: proxy.ports[protocol],
@@ -102,10 +104,10 @@ async function measure(
     keys: 1,
   };
   const cpuBeforeMs = proxy.process.cpuTimeMs();
-  const { count, perSecond, p99Ms, errors } = await loader.run(job);
-  if (errors > 0) throw new Error(`${errors} requests to port ${job.port} failed`);
+  const result = await loader.run(job);
+  if (result.errors > 0) throw new Error(`${result.errors} requests to port ${job.port} failed`);
   const cpuSeconds = (proxy.process.cpuTimeMs() - cpuBeforeMs) / 1000;
-  return { perSecond, p99Ms, perCpuSecond: count / cpuSeconds };
+  return { ...result, perCpuSecond: result.count / cpuSeconds };
 }
 
 function createHost(scope: Scope): ProxyHost {

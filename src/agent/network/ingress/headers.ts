@@ -1,20 +1,24 @@
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
+import type { Exchange } from "./exchange.ts";
+import type { ResponseHead } from "./response-parser.ts";
 
-/**
- * Hop-by-hop headers (RFC 9110 §7.6.1). Node.js reapplies chunked encoding when it forwards a body.
- */
+/** Hop-by-hop headers (RFC 9110 §7.6.1). */
 const HOP_HEADERS = new Set([
   "connection",
   "keep-alive",
   "proxy-connection",
   "proxy-authorization",
+  "transfer-encoding",
   "upgrade",
 ]);
-const RESPONSE_OMITTED = new Set([...HOP_HEADERS, "transfer-encoding"]);
-/** The proxy sets these headers itself, so that a client cannot claim another address. */
+/**
+ * The proxy sets these headers itself, so that a client cannot claim another address or make the
+ * task disagree about where the body ends.
+ */
 const REQUEST_OMITTED = new Set([
   ...HOP_HEADERS,
+  "content-length",
   "expect",
   "forwarded",
   "host",
@@ -24,11 +28,6 @@ const REQUEST_OMITTED = new Set([
   "x-forwarded-proto",
   "x-real-ip",
 ]);
-/**
- * Headers that delimit the request body. They must be forwarded, or the task would parse the body
- * as another request.
- */
-const FRAMING_HEADERS = new Set(["content-length", "transfer-encoding"]);
 
 /** The target of a request: its host, and its path including the query string. */
 export interface RequestTarget {
@@ -50,49 +49,58 @@ export function parseTarget({ url = "", headers }: IncomingMessage): RequestTarg
   return { authority: isPath ? authority : host, path: pathname + search };
 }
 
-/** Returns the headers to send to a task, as alternating names and values. */
-export function buildRequestHeaders(request: IncomingMessage, authority: string): string[] {
-  const { socket } = request;
+/** Returns the request line and the headers to send to a task, in Latin-1. */
+export function buildRequestHead(
+  { request, isUpgrade }: Exchange,
+  { authority, path }: RequestTarget,
+): string {
+  const { socket, method, rawHeaders, headers } = request;
   const client = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
-  const headers = copyHeaders(request, REQUEST_OMITTED);
-  headers.unshift("Host", authority);
-  headers.push("X-Forwarded-For", client, "X-Real-Ip", client, "X-Forwarded-Host", authority);
-  headers.push("X-Forwarded-Port", String(socket.localPort));
-  headers.push("X-Forwarded-Proto", socket instanceof TLSSocket ? "https" : "http");
-  // Node.js would otherwise send an empty chunked body, which simple servers reject.
-  if (!hasFraming(request) && request.method !== "GET" && request.method !== "HEAD")
-    headers.push("Content-Length", "0");
-  return headers;
+  const copied = copyHeaders(rawHeaders, headers.connection ?? "", REQUEST_OMITTED);
+  let head = `${method} ${path} HTTP/1.1\r\nHost: ${authority}\r\n`;
+  for (let at = 0; at < copied.length; at += 2) head += `${copied[at]}: ${copied[at + 1]}\r\n`;
+  head += `X-Forwarded-For: ${client}\r\nX-Real-Ip: ${client}\r\n`;
+  head += `X-Forwarded-Host: ${authority}\r\nX-Forwarded-Port: ${socket.localPort}\r\n`;
+  head += `X-Forwarded-Proto: ${socket instanceof TLSSocket ? "https" : "http"}\r\n`;
+  const connection = isUpgrade ? `Upgrade\r\nUpgrade: ${headers.upgrade ?? ""}` : "keep-alive";
+  return `${head}${buildFramingHeader(request)}Connection: ${connection}\r\n\r\n`;
 }
 
 /** Returns the headers to send to the client, as alternating names and values. */
-export function buildResponseHeaders(response: IncomingMessage): string[] {
-  return copyHeaders(response, RESPONSE_OMITTED);
+export function buildResponseHeaders({ rawHeaders, connection }: ResponseHead): string[] {
+  return copyHeaders(rawHeaders, connection, HOP_HEADERS);
 }
 
 export function hasBody(request: IncomingMessage): boolean {
-  return hasFraming(request) && request.headers["content-length"] !== "0";
+  return isChunked(request) || Number(request.headers["content-length"] ?? 0) > 0;
 }
 
-function hasFraming({ headers }: IncomingMessage): boolean {
-  return headers["content-length"] !== undefined || headers["transfer-encoding"] !== undefined;
+export function isChunked({ headers }: IncomingMessage): boolean {
+  return headers["transfer-encoding"]?.toLowerCase().endsWith("chunked") ?? false;
 }
 
+/** Returns the header line that delimits a request's body, or an empty string if none is needed. */
+function buildFramingHeader(request: IncomingMessage): string {
+  const { method, headers } = request;
+  if (isChunked(request)) return `Transfer-Encoding: ${headers["transfer-encoding"]}\r\n`;
+  const length = headers["content-length"];
+  if (length === undefined && (method === "GET" || method === "HEAD")) return "";
+  return `Content-Length: ${length ?? 0}\r\n`;
+}
+
+/** Copies headers, except those in `omitted` and those that the Connection header names. */
 function copyHeaders(
-  { rawHeaders, headers }: IncomingMessage,
+  rawHeaders: readonly string[],
+  connection: string,
   omitted: ReadonlySet<string>,
 ): string[] {
-  const named =
-    headers.connection
-      ?.toLowerCase()
-      .split(",")
-      .map((name) => name.trim()) ?? [];
+  const options = connection.toLowerCase();
+  const named = options.includes(",") ? options.split(",").map((name) => name.trim()) : [options];
   const copy: string[] = [];
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? "";
     const key = name.toLowerCase();
-    const isOmitted = omitted.has(key) || (named.includes(key) && !FRAMING_HEADERS.has(key));
-    if (!isOmitted) copy.push(name, rawHeaders[at + 1] ?? "");
+    if (!omitted.has(key) && !named.includes(key)) copy.push(name, rawHeaders[at + 1] ?? "");
   }
   return copy;
 }

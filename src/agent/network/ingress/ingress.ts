@@ -9,7 +9,8 @@ import {
   type IngressState,
 } from "../proxy/index.ts";
 import { CertificateStore } from "./certificates.ts";
-import { type Exchange, Forwarder, sendStatus } from "./forwarder.ts";
+import { type Exchange, sendStatus } from "./exchange.ts";
+import { Forwarder } from "./forwarder.ts";
 import { parseTarget } from "./headers.ts";
 import { IngressListener, SERVER_OPTIONS } from "./listener.ts";
 import { RouteMatcher } from "./route-matcher.ts";

@@ -3,7 +3,7 @@ import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { Exchange } from "./forwarder.ts";
+import type { Exchange } from "./exchange.ts";
 import {
   CLIENT_IDLE_MS,
   HEADERS_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { X509Certificate } from "node:crypto";
+import { randomBytes, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type RequestListener, request } from "node:http";
@@ -120,6 +120,62 @@ describe("the ingress proxy", () => {
     };
     await route((await startTask("a", crash)).info, (await startTask("b", crash)).info);
     assert.deepEqual([await send("/app", {}, "order"), received], ["502 Bad Gateway", 1]);
+  });
+
+  it("repeats a GET when the task closes a pooled connection without responding", async () => {
+    const used = new WeakSet<object>();
+    const task = await startTask("a", ({ socket }, response) => {
+      if (used.has(socket)) socket.destroy();
+      else response.end("a");
+      used.add(socket);
+    });
+    await route(task.info);
+    assert.deepEqual([await send(), await send(), await send()], ["a", "a", "a"]);
+  });
+
+  it("streams large bodies in both directions at the same time", async () => {
+    await route((await startTask("a", (incoming, response) => incoming.pipe(response))).info);
+    const large = randomBytes(2_000_000).toString("hex");
+    for (const headers of [
+      {},
+      { "Transfer-Encoding": "chunked" },
+      { Connection: "content-length" },
+    ])
+      assert.ok((await send("/app", headers, large)) === large);
+  });
+
+  it("closes the connection to a task that responds before the request is complete", async () => {
+    const task = await startTask("a", (_, response) => response.end("early"));
+    await route(task.info);
+    assert.equal(await send("/app", { "Content-Length": "1000" }, "part"), "early");
+    assert.equal(await send(), "early");
+  });
+
+  it("aborts the response when the task truncates it, and returns 502 for an invalid one", async () => {
+    const task = await startTask("a", ({ socket, url }) => {
+      const truncated = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n";
+      socket.end(url === "/app/short" ? truncated : "nonsense\r\n");
+    });
+    await route(task.info);
+    await assert.rejects(send("/app/short"), { code: "ECONNRESET" });
+    assert.equal(await send(), "502 Bad Gateway");
+  });
+
+  it("sends headers before the body, and closes the task's connection when the client leaves", async () => {
+    let isClosed = false;
+    const task = await startTask("a", (_, response) =>
+      response.on("close", () => (isClosed = true)).flushHeaders(),
+    );
+    await route(task.info);
+    const outgoing = request({
+      host,
+      port: HTTP_PORT,
+      path: "/app",
+      headers: { Host: "shop.test" },
+    });
+    await once(outgoing.end(), "response");
+    outgoing.destroy();
+    await until("the task's connection is closed", () => isClosed);
   });
 
   it("reports a removed task as busy until it has responded", async () => {

@@ -1,0 +1,117 @@
+import { connect, type Socket } from "node:net";
+import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
+import type { Backend } from "../proxy/index.ts";
+import { BACKEND_IDLE_MS, CONNECT_TIMEOUT_MS, MAX_IDLE_BACKEND_CONNECTIONS } from "./limits.ts";
+
+/** Receives the events of a connection while it uses that connection. */
+export interface ConnectionUser {
+  onConnect(): void;
+  onData(data: Buffer): void;
+  /** Called when the task has finished sending. */
+  onEndOfData(): void;
+  onClose(): void;
+}
+
+/** A connection to a task. Its listeners stay in place, because adding them per request is slow. */
+export class TaskConnection {
+  readonly socket: Socket;
+  /** The task's host and port. */
+  readonly address: string;
+  user: ConnectionUser | undefined;
+  /** When the last request ended, or `undefined` during the first request. */
+  releasedAt: number | undefined;
+
+  constructor(socket: Socket, address: string) {
+    this.socket = socket;
+    this.address = address;
+    socket.on("connect", () => this.user?.onConnect());
+    socket.on("data", this.#onData);
+    socket.on("end", () => this.user?.onEndOfData());
+    socket.on("error", () => undefined); // handled by the close event
+    socket.on("close", () => this.user?.onClose());
+  }
+
+  /** Stops reading, and returns the socket for use with another protocol. */
+  detach(): Socket {
+    return this.socket.off("data", this.#onData);
+  }
+
+  readonly #onData = (data: Buffer): void => {
+    if (this.user === undefined) this.socket.destroy();
+    else this.user.onData(data);
+  };
+}
+
+/** Opens connections to tasks, and keeps idle ones for reuse. */
+export class ConnectionPool implements Disposable {
+  readonly #clock: Clock;
+  readonly #sockets = new Set<Socket>();
+  /** Idle connections by address, with the most recently used last. */
+  readonly #idle = new Map<string, TaskConnection[]>();
+  /** Runs only while there are idle connections. */
+  #sweepTimer: Disposable | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns an idle connection, or a new one that is still connecting. */
+  acquire({ host, port }: Backend): TaskConnection {
+    const address = `${host}:${port}`;
+    const idle = this.#idle.get(address) ?? [];
+    for (let connection = idle.pop(); connection !== undefined; connection = idle.pop())
+      if (this.#checkUsable(connection)) return connection;
+
+    const socket = connect({ host, port, noDelay: true });
+    const timeout = this.#clock.after(CONNECT_TIMEOUT_MS, () => socket.destroy());
+    this.#sockets.add(socket);
+    socket.once("connect", () => {
+      timeout[Symbol.dispose]();
+      enableTcpKeepAlive(socket);
+    });
+    socket.once("close", () => {
+      timeout[Symbol.dispose]();
+      this.#sockets.delete(socket);
+    });
+    return new TaskConnection(socket, address);
+  }
+
+  /** Takes back a connection that can carry another request. */
+  release(connection: TaskConnection): void {
+    const idle = this.#idle.get(connection.address) ?? [];
+    if (idle.length >= MAX_IDLE_BACKEND_CONNECTIONS) {
+      connection.socket.destroy();
+      return;
+    }
+    connection.releasedAt = this.#clock.now();
+    idle.push(connection);
+    this.#idle.set(connection.address, idle);
+    this.#scheduleSweep();
+  }
+
+  [Symbol.dispose](): void {
+    this.#sweepTimer?.[Symbol.dispose]();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** Reports whether an idle connection may be reused, and closes it otherwise. */
+  #checkUsable({ socket, releasedAt = 0 }: TaskConnection): boolean {
+    const isUsable = socket.writable && this.#clock.now() - releasedAt < BACKEND_IDLE_MS;
+    if (!isUsable) socket.destroy();
+    return isUsable;
+  }
+
+  #scheduleSweep(): void {
+    this.#sweepTimer ??= this.#clock.after(BACKEND_IDLE_MS, () => this.#sweep());
+  }
+
+  #sweep(): void {
+    this.#sweepTimer = undefined;
+    for (const [address, idle] of this.#idle) {
+      const usable = idle.filter((connection) => this.#checkUsable(connection));
+      if (usable.length === 0) this.#idle.delete(address);
+      else this.#idle.set(address, usable);
+    }
+    if (this.#idle.size > 0) this.#scheduleSweep();
+  }
+}

@@ -1,9 +1,7 @@
 import { join } from "node:path";
-import type { TaskUsage } from "../../src/model/index.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../../src/server/usage/latest.ts";
 import { buildBusyboxArchive } from "../../test/e2e/docker/daemon.ts";
 import { Host } from "../../test/e2e/docker/host.ts";
-import { Api } from "../../test/support/api.ts";
 import { Network } from "../../test/support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../test/support/processes.ts";
 import { sleep, until } from "../../test/support/until.ts";
@@ -76,23 +74,14 @@ async function measureAgent(image: string): Promise<number> {
     ...(image === "process" ? [] : ["--network", "host"]),
     ...[image, "sleep", "3600"],
   );
-  await waitForSamples(host);
+  const isMeasured = async (): Promise<boolean> =>
+    (await host.listTaskUsage()).filter(({ usage }) => usage !== null).length === TASKS;
+  await until("every task is measured", isMeasured, START_TIMEOUT_MS, 5_000);
   await sleep(WARM_UP_MS);
   const before = await readAgentTicks(host);
   await sleep(MEASURED_SECONDS * 1_000);
   // A tick is 10 ms, so one tick per second is one percent.
   return ((await readAgentTicks(host)) - before) / MEASURED_SECONDS;
-}
-
-async function waitForSamples({ address }: Host): Promise<void> {
-  const api = new Api(address);
-  const isComplete = async (): Promise<boolean> => {
-    const tasks = (await api.json("GET", "/v1/usage/tasks")) as unknown as TaskUsage[];
-    return tasks.filter(({ usage }) => usage !== null).length === TASKS;
-  };
-  await until("every task is measured", isComplete, START_TIMEOUT_MS, 2_000).finally(() =>
-    api.close(),
-  );
 }
 
 /** Sums the CPU time of the agent's processes. The host has its own PID namespace. */

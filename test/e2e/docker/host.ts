@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import type { TaskUsage } from "../../../src/model/index.ts";
 import { RunningProgram } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
@@ -194,6 +195,12 @@ export class Host implements AsyncDisposable {
       { encoding: "utf8" },
     );
     return stdout;
+  }
+
+  /** Runs `top tasks` on the host, where root may administer the swarm. */
+  async listTaskUsage(): Promise<readonly TaskUsage[]> {
+    const flags = ["--format=json", `--http-addr=${this.address}:8500`];
+    return JSON.parse(await this.command(this.program, "top", "tasks", ...flags));
   }
 
   /** Kills everything on the host, simulating a power failure. */

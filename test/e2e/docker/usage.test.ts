@@ -5,8 +5,7 @@ import { fetchEngineCounters } from "../../../src/agent/usage/engine-stats.ts";
 import { Engine, parseDockerHost } from "../../../src/lib/docker-client/index.ts";
 import { realClock } from "../../../src/lib/platform/index.ts";
 import { parseByteSize } from "../../../src/lib/util/byte-size.ts";
-import type { ResourceUsage, TaskUsage } from "../../../src/model/index.ts";
-import { Api } from "../../support/api.ts";
+import type { ResourceUsage } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -56,14 +55,12 @@ it("measures a container within 10% of `docker stats`", { timeout: 600_000 }, as
     async () => (await host.engine("ps", "-q", "--no-trunc", "-f", "name=busy")) || undefined,
     WAIT_MS,
   );
-  const api = new Api(host.address);
-  after(() => api.close());
   using engine = new Engine(parseDockerHost(`unix://${directory}/1/s`), realClock);
 
   // The two tools average over different periods, so a busy machine can need several attempts.
   const agree = async (): Promise<boolean> => {
     const expected = await readDockerStats(host, container);
-    const [task] = (await api.json("GET", "/v1/usage/tasks")) as unknown as TaskUsage[];
+    const [task] = await host.listTaskUsage();
     assert(expected.memoryBytes > 20e6 && expected.cpuCores > 0, "the script is still starting");
     assertClose(task?.usage?.cpuCores, expected.cpuCores, "CPU");
     assertClose(task?.usage?.memoryBytes, expected.memoryBytes, "memory");

@@ -1,3 +1,4 @@
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   type AutoscaleRecord,
@@ -68,9 +69,9 @@ export class AutoscaleController {
     const slices = new TimeSlicer(context.platform.clock);
     for (const step of steps) {
       if (signal.aborted) return;
-      // Log the error and continue. Otherwise one object could stop all autoscaling, or crash each
-      // server that becomes leader.
+      // Log the error and continue. Otherwise one object could stop all autoscaling.
       await step().catch((error: unknown) => {
+        crashOnBug(error);
         if (signal.aborted) return;
         context.logger.warn("Failed to autoscale; retrying", { error: getErrorMessage(error) });
       });

@@ -43,7 +43,8 @@ const OVERRIDE = {
       entrypoint: ["/traefik", "--providers.swarm.refreshSeconds=1"],
       volumes: [`${TRAEFIK}:/traefik:ro`, "/lib:/lib:ro", "/lib64:/lib64:ro"],
     },
-    app: { entrypoint: ["shop"] },
+    // The test counts three tasks, so its requests must not add replicas.
+    app: { entrypoint: ["shop"], deploy: { labels: { "kvorum.autoscale.max": "3" } } },
     migrate: { entrypoint: ["shop"] },
     db: { image: "base:1", pull_policy: "never", command: ["database"] },
   },

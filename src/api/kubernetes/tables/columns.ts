@@ -63,8 +63,12 @@ export function describeSelector(selector: LabelSelector | undefined): string {
 }
 
 /** Joins the first few items of a list, and appends the number of omitted items. */
-export function abbreviate(items: readonly (string | number)[], fallback: string): string {
-  const shown = items.slice(0, 3).join(",") || fallback;
+export function abbreviate(
+  items: readonly (string | number)[],
+  fallback: string,
+  separator = ",",
+): string {
+  const shown = items.slice(0, 3).join(separator) || fallback;
   return items.length > 3 ? `${shown} + ${items.length - 3} more...` : shown;
 }
 

@@ -121,6 +121,7 @@ export const WORKLOAD_COLUMNS: ColumnsByKind = {
       abbreviate(
         listHpaMetrics(spec).map((metric) => describeMetric(metric, status)),
         NONE,
+        ", ",
       ),
     ),
     column("MinPods", field("spec.minReplicas", 1)),

@@ -37,12 +37,12 @@ export type JournalPayload =
       readonly isAutomatic: boolean;
       readonly message: string;
     }
-  /** A task failed, or one of its containers did. */
+  /** A task or one of its containers failed, or the scheduler found no node for the task. */
   | {
       readonly kind: "task";
       readonly service: string;
       readonly specIndex: number;
-      readonly change: "failed" | "out-of-memory" | "rejected" | "unhealthy";
+      readonly change: "failed" | "out-of-memory" | "rejected" | "unhealthy" | "unschedulable";
       readonly taskId: string;
       /** The node's name, or its ID if the node is unknown. */
       readonly node: string;

@@ -98,7 +98,8 @@ function listNodeProblems({ status, description }: NodeRow, node: OverviewNode):
   const problems: Problem[] = [];
   if (node.Status === "draining")
     problems.push({ ...about, Code: "node-draining", Severity: "warning" });
-  if (description?.EngineOutage === "lost") {
+  // A node that has never had a Docker Engine reports an outage too, but no version.
+  if (description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "") {
     const Message = description.MissingCapabilities?.containers?.reason ?? "";
     problems.push({ ...about, Code: "engine-down", Severity: "critical", Message });
   }

@@ -98,6 +98,11 @@ export const CLUSTER_MESSAGES = {
     ru: "не удалось запустить задачу",
     zh: "无法启动任务",
   },
+  eventTaskUnschedulable: {
+    en: "has a task that fits on no node",
+    ru: "для задачи нет подходящего узла",
+    zh: "有任务找不到合适的节点",
+  },
   eventTaskUnhealthy: {
     en: "had a task fail its health check",
     ru: "задача не прошла проверку",

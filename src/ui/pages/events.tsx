@@ -181,6 +181,7 @@ const TASK = {
   "out-of-memory": "eventTaskOutOfMemory",
   rejected: "eventTaskRejected",
   unhealthy: "eventTaskUnhealthy",
+  unschedulable: "eventTaskUnschedulable",
 } as const satisfies Record<string, MessageKey>;
 const CHECK = {
   critical: "checkCritical",

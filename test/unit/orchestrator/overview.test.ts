@@ -232,6 +232,19 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n2 node-draining warning"]);
   });
 
+  it("reports a lost Docker Engine only on a node that had one", async () => {
+    await using swarm = createSwarm(1);
+    const description = swarm.view.nodes.get("n1")?.description ?? assert.fail("no description");
+    for (const [name, EngineVersion] of [
+      ["had", "20.10"],
+      ["never", ""],
+    ] as const)
+      swarm.addNode(name, {
+        description: { ...description, Engine: { EngineVersion }, EngineOutage: "lost" },
+      });
+    assert.deepEqual(listCodes(swarm), ["had engine-down critical"]);
+  });
+
   it("reports a Kubernetes workload that cannot be translated until it is fixed", async () => {
     await using swarm = await KubeSwarm.start();
     const deploy = (main: object): void => {

@@ -3,6 +3,7 @@ import {
   type JournalPayload,
   listTaskFailures,
   type ServiceRow,
+  type TaskFailure,
   type TaskRow,
 } from "../../../model/index.ts";
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
@@ -45,29 +46,48 @@ function listScaleEvents(before: ServiceRow, after: ServiceRow): readonly Journa
   return [{ kind: "scale", service: after.spec.Name, from, to, isAutomatic, message }];
 }
 
+type TaskEvent = Extract<JournalPayload, { readonly kind: "task" }>;
+
 /** Returns one event for each failure that a task's new status shows for the first time. */
 export function listTaskEvents(
   before: TaskRow | undefined,
   after: TaskRow | undefined,
 ): readonly JournalPayload[] {
-  const failures = after === undefined ? [] : listTaskFailures(after);
+  if (after === undefined) return [];
+  if (isUnschedulable(after) && !isUnschedulable(before))
+    return [buildTaskEvent(after, "unschedulable", { message: after.status.error })];
+  const failures = listTaskFailures(after);
   if (before === undefined || failures.length === 0) return [];
   if (before.status.state === "failed" || before.status.state === "rejected") return [];
   const known = listTaskFailures(before);
+  const isKnown = ({ container, at }: TaskFailure): boolean =>
+    known.some((old) => old.container === container && old.at === at);
   return failures
-    .filter(
-      ({ container, at }) => !known.some((old) => old.container === container && old.at === at),
-    )
-    .map(({ task, cause, container, exitCode, message, isPreviousRun = false }) => ({
-      kind: "task",
-      service: task.serviceName,
-      specIndex: task.specIndex,
-      change: cause === "image-pull-failed" ? "rejected" : cause,
-      taskId: task.id,
-      node: task.nodeId,
-      container,
-      isPreviousRun,
-      exitCode,
-      message: message.slice(0, MAX_EVENT_OUTPUT_LENGTH),
-    }));
+    .filter((failure) => !isKnown(failure))
+    .map(({ cause, ...details }) =>
+      buildTaskEvent(after, cause === "image-pull-failed" ? "rejected" : cause, details),
+    );
+}
+
+function isUnschedulable(task: TaskRow | undefined): boolean {
+  return task?.status.state === "pending" && task.status.error !== "";
+}
+
+function buildTaskEvent(
+  task: TaskRow,
+  change: TaskEvent["change"],
+  { container = "", isPreviousRun = false, exitCode, message = "" }: Partial<TaskFailure>,
+): TaskEvent {
+  return {
+    kind: "task",
+    service: task.serviceName,
+    specIndex: task.specIndex,
+    change,
+    taskId: task.id,
+    node: task.nodeId,
+    container,
+    isPreviousRun,
+    exitCode,
+    message: message.slice(0, MAX_EVENT_OUTPUT_LENGTH),
+  };
 }

@@ -55,6 +55,13 @@ describe("the journal events of a task", () => {
     assert.deepEqual(listChanges(withStatus({ containers }), failed), ["failed"]);
   });
 
+  it("report once that no node is suitable, even if the reason changes", () => {
+    const rows = ["", "no CPU", "no memory"].map((error) =>
+      withStatus({ state: "pending", error }),
+    );
+    assert.deepEqual(listChanges(...rows), ["unschedulable"]);
+  });
+
   it("ignore the exit code of a container that was asked to stop", () => {
     const containers = exited(1, { state: "exited" });
     assert.deepEqual(listChanges(withStatus({ containers }, { desiredState: "shutdown" })), []);

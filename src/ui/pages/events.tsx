@@ -282,7 +282,7 @@ function EventText({ event }: { readonly event: JournalEvent }) {
           <a href={buildServiceHref(Service)}>{Service}</a>{" "}
           {translate(lookUpTextName(TASK, Change))}
           {formatTaskDetails(event)}{" "}
-          {Change === "rejected" ? null : (
+          {Change === "rejected" || Change === "unschedulable" ? null : (
             <a
               href={buildLogsHref(Service, event.TaskID ?? "", event.Container, event.PreviousRun)}
             >

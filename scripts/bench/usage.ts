@@ -10,19 +10,20 @@ import type { BenchContext } from "./contestants.ts";
 
 const TASKS = 100;
 const WARM_UP_MS = 20_000;
-const MEASURED_SECONDS = 40;
+const MEASURED_SECONDS = 30;
 const START_TIMEOUT_MS = 600_000;
 const CLUSTER = { nodes: 500, tasks: 10_000 };
 
 /**
- * Measures the CPU time of a whole agent that samples 100 tasks, which is an upper bound on the cost
- * of sampling. Needs root and Docker. Runs once, for Kvorum only.
+ * Measures an agent's CPU time with and without 100 tasks. The increase is an upper bound on the
+ * cost of sampling, since it includes supervision. Needs root and Docker. Runs once.
  */
 export async function benchUsage({ figures }: BenchContext): Promise<void> {
   await Promise.all(
     Object.entries({ containers: "busybox:1", processes: "process" }).map(async ([kind, image]) => {
-      const percent = await measureAgent(image);
-      figures.add(0, `agent that samples ${TASKS} ${kind}`, "% of a core", "less", percent);
+      const { idle, busy } = await measureAgent(image);
+      figures.add(0, `agent with ${TASKS} ${kind}`, "% of a core", "less", busy);
+      figures.add(0, `increase due to ${TASKS} ${kind}`, "% of a core", "less", busy - idle);
     }),
   );
 }
@@ -56,8 +57,8 @@ export async function benchUsageQueries({ figures }: BenchContext): Promise<void
     }
 }
 
-/** Returns the agent's CPU usage in percent of a core, with idle tasks of this image. */
-async function measureAgent(image: string): Promise<number> {
+/** Returns the agent's CPU usage without tasks, and with sleeping tasks of this image. */
+async function measureAgent(image: string): Promise<{ idle: number; busy: number }> {
   const directory = createTempDirectory("u");
   using _cleanup = { [Symbol.dispose]: () => removeDirectory(directory) };
   using network = new Network(1);
@@ -69,6 +70,7 @@ async function measureAgent(image: string): Promise<number> {
   await Promise.all([buildBusyboxArchive(archive), host.start()]);
   await host.engine("import", archive, "busybox:1");
   await host.docker("swarm", "init", "--listen-addr", host.address);
+  const idle = await measureCpuPercent(host);
   await host.docker(
     ...["service", "create", "-d", "--no-resolve-image", "--replicas", String(TASKS)],
     ...(image === "process" ? [] : ["--network", "host"]),
@@ -77,6 +79,10 @@ async function measureAgent(image: string): Promise<number> {
   const isMeasured = async (): Promise<boolean> =>
     (await host.listTaskUsage()).filter(({ usage }) => usage !== null).length === TASKS;
   await until("every task is measured", isMeasured, START_TIMEOUT_MS, 5_000);
+  return { idle, busy: await measureCpuPercent(host) };
+}
+
+async function measureCpuPercent(host: Host): Promise<number> {
   await sleep(WARM_UP_MS);
   const before = await readAgentTicks(host);
   await sleep(MEASURED_SECONDS * 1_000);

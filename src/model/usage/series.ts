@@ -36,6 +36,21 @@ class Ring {
       : Number.NaN;
   }
 
+  /** Reads consecutive slots. Avoids `get`, because a large service has millions of them. */
+  read(first: number, count: number, column: number): number[] {
+    const values = new Array<number>(count).fill(Number.NaN);
+    const start = Math.max(first, this.#newest - this.rows + 1);
+    const end = Math.min(count, this.#newest - first + 1);
+    const stored = this.#values;
+    let offset = this.#offset(start) + column;
+    for (let row = start - first; row < end; row++) {
+      values[row] = stored[offset] ?? Number.NaN;
+      offset += this.#columns;
+      if (offset >= stored.length) offset = column;
+    }
+    return values;
+  }
+
   /** Stores a value, unless the slot already has one or has expired. */
   fill(slot: number, column: number, value: number): void {
     if (Number.isNaN(value)) return;
@@ -85,9 +100,7 @@ export class UsageSeries {
   /** Returns one value for each instant of the grid, or NaN where there is none. */
   read({ stepMs, first, count }: TimeGrid, column: number): number[] {
     const ring = this.#rings.find((candidate) => candidate.stepMs === stepMs);
-    const values: number[] = [];
-    for (let row = 0; row < count; row++) values.push(ring?.get(first + row, column) ?? Number.NaN);
-    return values;
+    return ring?.read(first, count, column) ?? new Array<number>(count).fill(Number.NaN);
   }
 
   /** Encodes the history relative to `now`, so that the receiver's clock does not matter. */

@@ -76,8 +76,13 @@ function getStatusOf({ Checks }: CatalogNode, serviceId: string): HealthStatus {
 
 export function NodePage({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
+  const filters = encodeURIComponent(JSON.stringify({ name: [name] }));
   const live = useLiveQuery(
-    [`v1/internal/ui/node/${path}`, `v1/session/node/${path}`, "v1/engine/nodes"],
+    [
+      `v1/internal/ui/node/${path}`,
+      `v1/session/node/${path}`,
+      `v1/engine/nodes?filters=${filters}`,
+    ],
     ([node, sessions, engineNodes]) => ({
       node: node as CatalogNode,
       sessions: (sessions as readonly Session[] | undefined) ?? [],
@@ -105,7 +110,7 @@ export function NodePage({ name }: { readonly name: string }) {
             {engineNode === undefined ? null : <Tasks node={engineNode} />}
             <h2>{t("services")}</h2>
             {(node.Services ?? []).length === 0 ? <p class="empty">{t("noneYet")}</p> : null}
-            <ul class="plain">
+            <ul class="plain unmarked">
               {(node.Services ?? []).slice(0, MAX_SHOWN).map(({ ID, Service, Port }) => (
                 <li key={ID}>
                   <StatusBadge status={getStatusOf(node, ID)} />{" "}

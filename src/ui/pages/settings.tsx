@@ -55,8 +55,8 @@ export function SettingsPage() {
         </div>
         <div>
           <dt>
-            <kbd>g</kbd> <kbd>s</kbd> <kbd>n</kbd> <kbd>k</kbd> <kbd>t</kbd> <kbd>c</kbd>{" "}
-            <kbd>e</kbd>
+            <kbd>g</kbd> <kbd>h</kbd> <kbd>s</kbd> <kbd>n</kbd> <kbd>k</kbd> <kbd>t</kbd>{" "}
+            <kbd>c</kbd> <kbd>e</kbd>
           </dt>
           <dd>{t("keyGo")}</dd>
         </div>

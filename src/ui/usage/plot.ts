@@ -62,7 +62,7 @@ function buildOptions(
   return {
     width: container.clientWidth,
     height: HEIGHT,
-    padding: [10, 20, 0, 0],
+    padding: [10, 32, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: { y: { range: (_plot, _min, max) => [0, Math.max(minRange, (max ?? 0) * 1.15)] } },

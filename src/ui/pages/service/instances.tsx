@@ -63,7 +63,9 @@ export function InstanceList({
                   >
                     <StatusBadge status={Status} />
                     <b>{ID}</b>
-                    <span class="more">{Reason || [Node, ...Tags].join(", ")}</span>
+                    <span class="more">
+                      {Reason || [Node, ...(isSecondary ? [] : Tags)].join(", ")}
+                    </span>
                     <span class="count">{Address}</span>
                   </a>
                 </li>

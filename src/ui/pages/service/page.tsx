@@ -54,7 +54,7 @@ function WorkloadSections({ workload: { why, details } }: { readonly workload: W
         <Section title={t("autoscaling")}>
           <div class="card">
             <b>{t("replicaRange", { min: autoscaling.min, max: autoscaling.max })}</b>
-            <p>{autoscaling.summary}</p>
+            <p class="sentence">{autoscaling.summary}.</p>
           </div>
         </Section>
       )}

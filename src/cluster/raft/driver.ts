@@ -14,12 +14,10 @@ import {
 } from "./core/index.ts";
 import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
 import {
-  DEFAULT_RAFT_MULTIPLIER,
   DISK_STALL_TICKS,
   EARLY_FLUSH_PROPOSALS,
   LOOP_STALL_TICKS,
   MEMBERSHIP_CHANGE_WAIT_MS,
-  TICK_MS,
   TRANSFER_TIMEOUT_TICKS,
 } from "./limits.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
@@ -30,6 +28,7 @@ import { ReadBarriers } from "./read-barriers.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { buildRaftStatus, getRaftLeader } from "./status.ts";
 import { type ElapsedTicks, Ticker } from "./ticker.ts";
+import { getTickMs } from "./timing.ts";
 import type { Trace } from "./tracer.ts";
 import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
 import { IndexWaiters } from "./waiters.ts";
@@ -76,7 +75,7 @@ export class RaftDriver implements RaftNode {
   constructor(options: RaftOptions, restored: RestoredRaftState) {
     const { clock, metrics, transport } = options;
     this.#options = options;
-    this.#tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_RAFT_MULTIPLIER);
+    this.#tickMs = getTickMs(options);
     this.#metrics = createRaftMetrics(metrics);
     this.#contacts = new ContactTracker(clock);
     this.#waiters = new IndexWaiters(clock);
@@ -193,7 +192,7 @@ export class RaftDriver implements RaftNode {
   }
 
   status(): RaftStatus {
-    return buildRaftStatus(this.#options.id, this.#engine, this.#contacts);
+    return buildRaftStatus(this.#options, this.#engine, this.#contacts);
   }
 
   onLeadership(listener: (view: LeadershipView) => void): Disposable {
@@ -254,11 +253,13 @@ export class RaftDriver implements RaftNode {
       this.#slowWriteAt = now;
       this.#stalled("disk", now - writing);
     }
+    const postponedMs = core.postponedTicks * this.#tickMs;
     this.#engine.step({ kind: "tick", elapsed, counted });
-    if (core.role === "leader")
-      this.#metrics.leaderLastContact.observe(
-        this.#contacts.quorumMs(core.configuration, this.#options.id),
-      );
+    if (core.role === "leader") {
+      // Operators alert on this metric, so exclude the silence that an idle leader chose itself.
+      const silentMs = this.#contacts.quorumMs(core.configuration, this.#options.id);
+      this.#metrics.leaderLastContact.observe(Math.max(0, silentMs - postponedMs));
+    }
     this.#engine.closeUnusedSnapshots();
     this.#flush();
   }

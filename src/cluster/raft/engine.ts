@@ -4,7 +4,6 @@ import { Applier } from "./applier.ts";
 import { ChunkSender } from "./chunk-sender.ts";
 import { CommitNoticeCoalescer } from "./commit-coalescer.ts";
 import {
-  DEFAULT_TIMING,
   type Effect,
   findServer,
   RaftCore,
@@ -13,19 +12,13 @@ import {
 } from "./core/index.ts";
 import { DiskQueue } from "./disk-queue.ts";
 import { SnapshotInstaller } from "./installer.ts";
-import {
-  DEFAULT_RAFT_MULTIPLIER,
-  HEARTBEAT_MS,
-  SNAPSHOT_ENTRIES,
-  TICK_MS,
-  TRAILING_LOG_BYTES,
-  TRAILING_LOG_ENTRIES,
-} from "./limits.ts";
+import { SNAPSHOT_ENTRIES, TRAILING_LOG_BYTES, TRAILING_LOG_ENTRIES } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import type { Proposals } from "./proposals.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { Snapshotter } from "./snapshotter.ts";
+import { getRaftTiming, getTickMs } from "./timing.ts";
 import { Tracer } from "./tracer.ts";
 import { IndexWaiters } from "./waiters.ts";
 
@@ -286,10 +279,9 @@ export class RaftEngine {
 
 function openCore(options: RaftOptions, { stored, snapshotBytes }: RestoredRaftState): RaftCore {
   const { hardState, snapshot, entries } = stored;
-  const tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_RAFT_MULTIPLIER);
   return new RaftCore({
     id: options.id,
-    timing: { ...DEFAULT_TIMING, heartbeatTicks: Math.max(1, Math.floor(HEARTBEAT_MS / tickMs)) },
+    timing: getRaftTiming(getTickMs(options)),
     random: (below) => options.random.int(below),
     tail: { entries: options.tailEntries ?? TRAILING_LOG_ENTRIES, bytes: TRAILING_LOG_BYTES },
     stored: {

@@ -10,6 +10,11 @@ export const TICK_MS = 10;
  */
 export const HEARTBEAT_MS = 100;
 /**
+ * Maximum heartbeat interval of an idle leader. It is below the election timeout of a follower with
+ * any `raftMultiplier`, because servers may differ while that setting is being changed.
+ */
+export const MAX_IDLE_HEARTBEAT_MS = 400;
+/**
  * Extra delay added to each timer. Node.js timers can fire up to 1 ms early, and an early timer
  * would have to be scheduled again.
  */

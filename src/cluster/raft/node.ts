@@ -27,6 +27,11 @@ export interface RaftStatus {
    * never has.
    */
   readonly lastContactMs: number | undefined;
+  /**
+   * Time by which this server, as an idle leader, is postponing its next heartbeat. It adds to the
+   * followers' `lastContactMs` without being a sign of a problem.
+   */
+  readonly heartbeatPostponedMs: number;
   /** Replication status of each peer. Empty on non-leaders. */
   readonly peers: readonly PeerStatus[];
 }

@@ -1,8 +1,9 @@
-import type { NodeId } from "../../lib/util/ids.ts";
 import type { ContactTracker } from "./contacts.ts";
 import { findServer, type RaftCore } from "./core/index.ts";
 import type { RaftEngine } from "./engine.ts";
 import type { RaftStatus } from "./node.ts";
+import type { RaftOptions } from "./options.ts";
+import { getTickMs } from "./timing.ts";
 
 /** Returns the known leader. Its address is empty if it is not in the configuration. */
 export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
@@ -13,12 +14,12 @@ export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
 }
 
 export function buildRaftStatus(
-  id: NodeId,
+  options: RaftOptions,
   { core, applier }: RaftEngine,
   contacts: ContactTracker,
 ): RaftStatus {
   return {
-    id,
+    id: options.id,
     role: core.role,
     term: core.term,
     leader: getRaftLeader(core),
@@ -31,6 +32,7 @@ export function buildRaftStatus(
     configuration: core.configuration,
     configurationIndex: core.configurationIndex,
     lastContactMs: core.role === "leader" ? 0 : contacts.leaderMs,
+    heartbeatPostponedMs: core.postponedTicks * getTickMs(options),
     peers: core.peers.map((peer) => ({ ...peer, lastContactMs: contacts.peerMs(peer.id) })),
   };
 }

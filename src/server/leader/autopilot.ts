@@ -126,11 +126,12 @@ export class Autopilot {
 
   async #fetchStats(member: Member): Promise<ServerStats | undefined> {
     try {
-      return await this.#context.rpc.call(
-        { id: member.id, address: member.address },
-        "Status.Server",
-        {},
-      );
+      const { raft, rpc } = this.#context;
+      const { heartbeatPostponedMs } = raft.status();
+      const stats = await rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
+      if (stats.lastContactMs === undefined) return stats;
+      // A follower is not out of contact while the leader is postponing its heartbeat.
+      return { ...stats, lastContactMs: Math.max(0, stats.lastContactMs - heartbeatPostponedMs) };
     } catch (error) {
       crashOnBug(error);
       this.#context.logger.debug("Failed to fetch server health", {

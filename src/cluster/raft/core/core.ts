@@ -14,7 +14,7 @@ import {
 import type { RaftEvent } from "./events.ts";
 import { handleAppend, handleCommit, handleHeartbeat, handleSnapshot } from "./follower.ts";
 import { checkInvariants } from "./invariants.ts";
-import { advanceCommit, tickLeader } from "./leader.ts";
+import { advanceCommit, getHeartbeatInterval, tickLeader } from "./leader.ts";
 import type { Leadership } from "./leadership.ts";
 import type { AppendOk, AppendReject, HeartbeatOk, RaftMessage, SnapshotAck } from "./messages.ts";
 import type { RaftCoreOptions } from "./options.ts";
@@ -168,8 +168,14 @@ export class RaftCore {
       1,
       lead.list.length === 0
         ? timing.leaseTicks >> 1
-        : timing.heartbeatTicks - lead.heartbeatElapsed,
+        : getHeartbeatInterval(this.#state, lead) - lead.heartbeatElapsed,
     );
+  }
+
+  /** Number of ticks by which an idle leader is postponing its next heartbeat, or 0. */
+  get postponedTicks(): number {
+    const { timing, lead } = this.#state;
+    return lead === undefined ? 0 : getHeartbeatInterval(this.#state, lead) - timing.heartbeatTicks;
   }
 
   /**

@@ -89,16 +89,36 @@ export function tickLeader(
     lead.lastIndexMark = state.log.lastIndex;
   }
   lead.heartbeatElapsed += elapsed;
-  if (lead.heartbeatElapsed >= timing.heartbeatTicks) {
+  if (lead.heartbeatElapsed >= getHeartbeatInterval(state, lead)) {
     if (state.ticks - lead.lastQuorumContact(state) >= timing.electionTicks) {
       // CheckQuorum: step down without a quorum (thesis §6.2).
       becomeFollower(state, state.term, undefined);
       return;
     }
+    lead.isIdle = isGroupIdle(state, lead);
     broadcastHeartbeat(state, lead);
     lead.dropRemovedPeers(state);
   }
   checkTransfer(state, lead);
+}
+
+/** Returns the number of ticks between the last heartbeat and the next. */
+export function getHeartbeatInterval({ timing }: CoreState, lead: Leadership): number {
+  return lead.isIdle ? timing.idleHeartbeatTicks : timing.heartbeatTicks;
+}
+
+/**
+ * Returns whether every peer acknowledged the last heartbeat and already had the whole log then.
+ * Heartbeats also drive retransmission, so they must stay frequent in any other state.
+ */
+function isGroupIdle(state: CoreState, lead: Leadership): boolean {
+  const lastHeartbeatAt = state.time - lead.heartbeatElapsed;
+  return (
+    lead.transfer === undefined &&
+    lead.list.every(
+      (peer) => peer.ackedSent >= lastHeartbeatAt && peer.matchAtHeartbeat === state.log.lastIndex,
+    )
+  );
 }
 
 /**

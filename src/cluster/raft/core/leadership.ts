@@ -50,6 +50,8 @@ export class Leadership {
    */
   leaseBlock: { readonly to: NodeId; readonly sent: number } | undefined;
   heartbeatElapsed = 0;
+  /** Whether the group was idle at the last periodic heartbeat, so that the next one can wait. */
+  isIdle = false;
   /**
    * The leader's last log index as of one election timeout ago. A learner that has replicated this
    * index counts as caught up and may be promoted (thesis §4.2.1).

@@ -4,6 +4,8 @@ import type { Entry, HardState, SnapshotMeta } from "./types.ts";
 /** Raft timing parameters, in ticks. */
 export interface RaftTiming {
   readonly heartbeatTicks: number;
+  /** The heartbeat interval while nothing is being replicated and every peer responds. */
+  readonly idleHeartbeatTicks: number;
   /** Election timeouts are random between this value and twice this value. */
   readonly electionTicks: number;
   /** How long to refuse votes after hearing from a leader. */
@@ -17,11 +19,12 @@ export interface RaftTiming {
 
 /**
  * The default timing. With 10 ms ticks, the election timeout is 500 to 1000 ms, the lease lasts 200
- * ms, and a follower rejects vote requests for 250 ms after hearing from the leader. The heartbeat
- * interval is 50 ms, but the driver overrides it with a longer interval.
+ * ms, and a follower rejects vote requests for 250 ms after hearing from the leader. The driver
+ * overrides both heartbeat intervals.
  */
 export const DEFAULT_TIMING: RaftTiming = {
   heartbeatTicks: 5,
+  idleHeartbeatTicks: 5,
   electionTicks: 50,
   withholdTicks: 25,
   leaseTicks: 20,

@@ -81,6 +81,8 @@ export const SILENT: Logger = {
 /** In-memory metrics for assertions. */
 export class RecordingMetrics implements Metrics {
   readonly values = new Map<string, number>();
+  /** The largest observation of each histogram. */
+  readonly maxima = new Map<string, number>();
   #count(name: string, amount: number): void {
     this.values.set(name, (this.values.get(name) ?? 0) + amount);
   }
@@ -94,7 +96,12 @@ export class RecordingMetrics implements Metrics {
   }
   histogram(name: string): { observe(value: number): void } {
     this.values.set(name, 0);
-    return { observe: () => this.#count(name, 1) };
+    return {
+      observe: (value) => {
+        this.#count(name, 1);
+        this.maxima.set(name, Math.max(value, this.maxima.get(name) ?? 0));
+      },
+    };
   }
 }
 

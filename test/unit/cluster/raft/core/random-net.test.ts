@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import type { Entry } from "../../../../../src/cluster/raft/core/types.ts";
 import { bootstrapped, Cluster, emptyDisk, id, type Server, voters } from "./cluster.ts";
 
@@ -109,7 +110,11 @@ class Fuzzer {
     const three = voters("a", "b", "c");
     this.cluster = new Cluster(
       { a: bootstrapped(three), b: bootstrapped(three), c: bootstrapped(three), d: emptyDisk() },
-      { random, tail: { entries: 4, bytes: 2000 } },
+      {
+        random,
+        tail: { entries: 4, bytes: 2000 },
+        timing: { ...DEFAULT_TIMING, idleHeartbeatTicks: 10 },
+      },
     );
   }
 

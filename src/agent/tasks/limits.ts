@@ -28,7 +28,7 @@ export const ATTACHABLE_NETWORK_CHECK_INTERVAL_MS = 30_000;
 export const ATTACH_DEBOUNCE_MS = 50;
 /** Interval at which the node description is refreshed. */
 export const DESCRIPTION_INTERVAL_MS = 20_000;
-/** Pause between probes of the engine. A probe costs the engine less than a millisecond. */
+/** Interval between probes of the engine. A probe costs the engine less than a millisecond. */
 export const ENGINE_PROBE_INTERVAL_MS = 2_000;
 /**
  * Timeout for a Docker Engine ping. It is generous so that a busy engine is not mistaken for a hung

@@ -104,13 +104,14 @@ export class GossipDriver implements Disposable {
     const gossipDue = intents + queries + events > 0 ? this.gossip.dueMs : this.gossip.quietDueMs;
     // Clamp the due time to now, so that a skipped gossip round is not mistaken for an event-loop
     // stall.
-    const due = Math.max(this.#clock.now(), Math.min(gossipDue, this.serf.dueMs));
-    if (due >= this.#wakeAtMs) return;
+    const now = this.#clock.now();
+    const due = Math.max(now, Math.min(gossipDue, this.serf.dueMs));
+    // Also move the timer to a later time, so that an acknowledged probe's timeout causes no wakeup.
+    // An overdue timer stays, because its delay is the measure of a stall.
+    if (due === this.#wakeAtMs || now >= this.#wakeAtMs) return;
     this.#timer?.[Symbol.dispose]();
     this.#wakeAtMs = due;
-    this.#timer = this.#clock.after(Math.max(1, Math.ceil(due - this.#clock.now())), () =>
-      this.#wake(),
-    );
+    this.#timer = this.#clock.after(Math.max(1, Math.ceil(due - now)), () => this.#wake());
   }
 
   #wake(): void {

@@ -52,6 +52,6 @@ export {
   type TlsPeer,
 } from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";
-export { listenAtPath, type SocketAccess } from "./unix-socket.ts";
+export { isSocketMissing, listenAtPath, type SocketAccess } from "./unix-socket.ts";
 export { getWorkingSet } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";

@@ -45,11 +45,10 @@ export const QUANTILE_SAMPLES = 512;
 export const EVENT_LOOP_STALL_THRESHOLD_MS = 50;
 
 /**
- * Interval between event-loop lag probes. It is short enough to detect any 500 ms stall, which
- * could trigger an election. Probing more often is expensive: 40 probes per second used 0.4% of a
- * core.
+ * Interval between event-loop lag probes. At one second, the probe shares its wakeup with the other
+ * periodic tasks. Raft and gossip detect stalls with their own timers.
  */
-export const EVENT_LOOP_PROBE_INTERVAL_MS = 250;
+export const EVENT_LOOP_PROBE_INTERVAL_MS = 1_000;
 
 /**
  * Interval at which timeout-based failure detectors check whether this process was itself stalled.

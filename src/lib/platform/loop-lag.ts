@@ -2,7 +2,7 @@ import { msUntilNextPeriod } from "./aligned.ts";
 import type { Histogram, LoopLag } from "./interfaces.ts";
 import { EVENT_LOOP_PROBE_INTERVAL_MS, EVENT_LOOP_STALL_THRESHOLD_MS } from "./limits.ts";
 
-/** Measures event-loop lag four times per second. */
+/** Measures event-loop lag once per second. */
 export class LoopLagProbe implements LoopLag, Disposable {
   readonly #listeners = new Set<(lagMs: number) => void>();
   readonly #histogram: Histogram;

@@ -11,22 +11,24 @@ export class ProcessPauseTracker implements Disposable {
   #lostMs = 0;
   #dueAt = 0;
   #timer: Disposable | undefined;
+  #isDisposed = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#wait();
   }
 
   /**
    * Total stall time in milliseconds, accurate to about 500 ms. Subtract an earlier reading to
-   * measure an interval.
+   * measure an interval. Tracking starts at the first reading, so an unused tracker has no timer.
    */
   get totalMs(): number {
+    if (this.#timer === undefined && !this.#isDisposed) this.#wait();
     this.#probe();
     return this.#lostMs;
   }
 
   [Symbol.dispose](): void {
+    this.#isDisposed = true;
     this.#timer?.[Symbol.dispose]();
   }
 

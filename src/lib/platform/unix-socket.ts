@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { chmod, chown, lstat, rm } from "node:fs/promises";
 import { connect, type Server } from "node:net";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
@@ -32,6 +33,15 @@ export async function listenAtPath(
     await open(server, path);
   }
   await applyAccess?.(path);
+}
+
+/** Returns whether nothing exists at a socket's path. Much cheaper than a failed connection. */
+export function isSocketMissing(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false; // Connecting reports the cause, such as a missing permission.
+  }
 }
 
 function open(server: Server, path: string): Promise<void> {

@@ -62,6 +62,8 @@ export class OverlayDevices {
    * containers yet.
    */
   readonly #joining = new Map<string, number>();
+  /** Whether the last reconciliation found no containers, and none was attached since. */
+  #isUnused = false;
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
   constructor(options: OverlayDevicesOptions) {
@@ -79,7 +81,8 @@ export class OverlayDevices {
    * Resolves with whether anything had to change.
    */
   reconcile(): Promise<boolean> {
-    return this.#queue.run(() => this.#reconcile());
+    // Reading the kernel's state starts a process, which a node without devices can avoid.
+    return this.#queue.run(async () => !this.#isUnused && this.#reconcile());
   }
 
   /**
@@ -155,6 +158,7 @@ export class OverlayDevices {
     endpointId: string,
     forwarding: ForwardingTable | undefined,
   ): Promise<void> {
+    this.#isUnused = false;
     const { vxlanId, mtu } = network;
     const existing = this.#networks.get(vxlanId);
     const local: LocalNetwork = existing ?? {
@@ -217,6 +221,7 @@ export class OverlayDevices {
       }
     }
     if (errors.length > 0) throw errors[0];
+    this.#isUnused = ports.size === 0;
     return changed;
   }
 

@@ -1,5 +1,11 @@
 import { DockerApiError, Engine } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  isSocketMissing,
+  type Logger,
+  msUntilNextPeriod,
+  pause,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -50,6 +56,7 @@ export class EngineMonitor {
   #infoExpiresAt = 0;
   #outage: EngineOutage | undefined;
   #lostTimer: Disposable | undefined;
+  #wasSocketMissing = false;
 
   constructor(scope: Scope, options: EngineMonitorOptions) {
     const { engine, clock } = options;
@@ -74,7 +81,7 @@ export class EngineMonitor {
       do {
         await this.#probe(signal);
         firstProbe.abort();
-        await pause(clock, ENGINE_PROBE_INTERVAL_MS, signal);
+        await pause(clock, msUntilNextPeriod(clock.now(), ENGINE_PROBE_INTERVAL_MS), signal);
       } while (!signal.aborted);
     });
   }
@@ -100,6 +107,11 @@ export class EngineMonitor {
 
   async #probe(signal: AbortSignal): Promise<void> {
     const { engine, clock } = this.#options;
+    const { socketPath } = this.#client.address;
+    const isMissing = socketPath !== undefined && isSocketMissing(socketPath);
+    // Many nodes never have an engine. Once that is reported, only watch for the socket to appear.
+    if (isMissing && this.#wasSocketMissing && this.#outage !== undefined) return;
+    this.#wasSocketMissing = isMissing;
     const startedAt = clock.now();
     try {
       await this.#client.ping(ENGINE_PROBE_TIMEOUT_MS);

@@ -8,6 +8,7 @@ import {
   parseAddress,
   type RealPlatform,
 } from "../../../../src/lib/platform/index.ts";
+import { EVENT_LOOP_PROBE_INTERVAL_MS } from "../../../../src/lib/platform/limits.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 
@@ -281,9 +282,9 @@ describe("loop lag", () => {
     const stalls: number[] = [];
     using _listening = platform.loopLag.onStall((lagMs) => void stalls.push(lagMs));
     const begun = performance.now();
-    while (performance.now() - begun < 560); // Block the event loop.
+    while (performance.now() - begun < EVENT_LOOP_PROBE_INTERVAL_MS + 110); // Block the event loop.
     // The reported lag can be shorter than the stall by up to one probe interval.
-    await until("the stall is reported", () => stalls.some((lagMs) => lagMs >= 300));
+    await until("the stall is reported", () => stalls.some((lagMs) => lagMs >= 100));
   });
 });
 

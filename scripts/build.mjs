@@ -58,9 +58,12 @@ const [cli, library] = await Promise.all([
     lineLimit: 120,
     supported: { "dynamic-import": false },
     define: { "import.meta.url": "__url" },
+    // Wrap the bundle here, because wrapping it in the loader would copy the source in memory.
     banner: {
-      js: '"use strict"; const __url = require("node:url").pathToFileURL(__filename).href;',
+      js: `(function (module, exports, require, __filename) { "use strict";
+const __url = require("node:url").pathToFileURL(__filename).href;`,
     },
+    footer: { js: "})" },
   }),
   build({
     ...options,

@@ -5,10 +5,11 @@ const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { Script } = require("node:vm");
 
-/** Runs a CommonJS file in dist/, and returns its exports and the compiled script. */
+/** Runs the bundle, which is a function expression, and returns its exports and the compiled script. */
 function load(name) {
   const filename = join(__dirname, name);
-  const source = `(function (module, exports, require, __filename) {${readFileSync(filename, "utf8")}\n})`;
+  // Reading with an encoding would leave about 2 MB more in the C heap.
+  const source = readFileSync(filename).toString();
   // V8 ignores a cache from another version of Node, and compiles the source instead.
   const script = new Script(source, { filename, cachedData: readCache(`${filename}.v8`) });
   const bundle = { exports: {} };

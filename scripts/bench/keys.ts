@@ -27,7 +27,7 @@ const WATCHERS = 1_000;
 const WORKERS = 8;
 /** Time allowed for garbage collection to settle after startup. */
 const SETTLE_MS = 20_000;
-const IDLE_MS = 10_000;
+const IDLE_MS = 8_000;
 
 type Operations = Readonly<Record<"put" | "get" | "list", LoadJob["operation"]>>;
 
@@ -131,7 +131,7 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
 }
 
 async function measureIdle(
-  { figures }: BenchContext,
+  { figures, rounds }: BenchContext,
   standings: readonly RunningContestant[],
   etcd: Etcd | undefined,
 ): Promise<void> {
@@ -143,17 +143,14 @@ async function measureIdle(
   if (etcd !== undefined)
     clusters.push({ at: ETCD_COLUMN, used: () => etcd.used(), memory: () => etcd.memory() });
   await sleep(SETTLE_MS);
-  const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
-  await sleep(IDLE_MS);
-  for (const { at, used, usedMs, memory } of before) {
-    figures.add(at, "Three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
-    figures.add(
-      at,
-      "Three idle servers: CPU",
-      "% of a core",
-      "less",
-      ((used() - usedMs) / IDLE_MS) * 100,
-    );
+  for (let round = 0; round < rounds; round++) {
+    const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
+    await sleep(IDLE_MS);
+    for (const { at, used, usedMs, memory } of before) {
+      const cpuPercent = ((used() - usedMs) / IDLE_MS) * 100;
+      figures.add(at, "Three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
+      figures.add(at, "Three idle servers: CPU", "% of a core", "less", cpuPercent);
+    }
   }
 }
 

@@ -43,7 +43,7 @@ async function million(bench: BenchContext, standing: RunningContestant): Promis
     throw new Error(`Snapshot: ${answer.status} ${answer.body.toString()}`);
   add("snapshot saved", "s", (performance.now() - begun) / 1000);
   const lagMs = await lag;
-  if (lagMs !== undefined) add("longest stall of the event loop around it", "ms", lagMs);
+  if (lagMs !== undefined) add("longest sampled lag of the event loop around it", "ms", lagMs);
   add("snapshot archive", "MB", answer.body.length / 1e6);
   add("longest wait for a stale read in calm", "ms", calm);
   add("longest wait for a stale read during a snapshot", "ms", stalled);

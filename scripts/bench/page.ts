@@ -17,6 +17,18 @@ export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
   ingress: "Ingress proxy, beside Traefik",
 };
 
+/** Explanations that follow a section's table. */
+const SECTION_NOTES: Readonly<Record<string, string>> = {
+  keys: `Memory is the sum of the resident set sizes, and Node.js sets its lower limit. On Linux
+    x64, an empty Node.js 20 process has 38 MiB. With Kvorum's native modules and Node's network
+    modules loaded it has 52 MiB, as much as a whole Consul server. Kvorum's code and heap come on
+    top. About 44 MiB per server are pages of executables, which processes on one machine share, as
+    are 38 MiB for Consul. Private memory is about 40 MiB per server, against 14 MiB for Consul.`,
+  waiting: `Fresh servers have just started and wake their first blocking queries with code that
+    Node.js has not optimized yet. Warm servers have done so five times. The median for idle queries
+    leaves out one-time work, such as a full garbage collection after the connections open.`,
+};
+
 /**
  * The results shown in the README. The list is fixed so that the selection cannot favor either
  * program.
@@ -109,8 +121,8 @@ export class ResultsPage {
       ].join("\n"),
       wrap(`Both programs use their default settings, except that the limit on connections per
         client is raised and Consul's update check is off. They take turns under the same load. Each
-        figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s. Idle
-        costs are measured once. KV requests go to the leader, with values of 100 bytes and the
+        figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s. Fresh
+        servers and the memory per query are measured once. KV requests go to the leader, with values of 100 bytes and the
         default consistency mode. CPU time is the sum over all servers unless a row says otherwise.`),
       wrap(`The ratio is Kvorum's figure divided by the other program's. Higher is better for rates, and lower
         is better for everything else. A difference below ${tiePercent}% counts as a tie.`),
@@ -123,7 +135,10 @@ export class ResultsPage {
       if (section === undefined || (section.completed && rows.length === 0))
         blocks.push("This section did not run.");
       else if (!section.completed) blocks.push("This section did not finish; results are partial.");
-      if (rows.length > 0) blocks.push(renderTable(rows, SECTION_PEERS[name]));
+      if (rows.length === 0) continue;
+      blocks.push(renderTable(rows, SECTION_PEERS[name]));
+      const note = SECTION_NOTES[name];
+      if (note !== undefined) blocks.push(wrap(note));
     }
     return blocks;
   }

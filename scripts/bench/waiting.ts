@@ -1,19 +1,57 @@
 import { sleep } from "../../test/support/until.ts";
-import { type BenchContext, type RunningContestant, withClusters } from "./contestants.ts";
-import { openBlockingQueries } from "./watchers.ts";
+import {
+  alternate,
+  type BenchContext,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
+import { processorMs } from "./cpu-cost.ts";
+import { measureFanOut, openBlockingQueries } from "./watchers.ts";
 
 const IDLE = 10_000;
 const LABEL = `${IDLE.toLocaleString("en-US")} idle blocking queries`;
-const IDLE_SECONDS = 5;
+const IDLE_SECONDS = 4;
+const WATCHERS = 1_000;
+const FAN_OUT_LABEL = `Waking ${WATCHERS.toLocaleString("en-US")} blocking queries`;
+/** Number of notifications after which the servers count as warm. */
+const WARM_UP_ROUNDS = 5;
 /** Time allowed for garbage collection to settle after the connections open. */
 const SETTLE_MS = 15_000;
 
-/** Measures the cost of 10,000 idle blocking queries on the leader of three servers. */
+/**
+ * Measures blocking queries on the leader of three servers: waking 1,000 of them on fresh and warm
+ * servers, and holding 10,000 idle ones.
+ */
 export async function benchWaiting(bench: BenchContext): Promise<void> {
+  await withClusters(bench, { servers: 3 }, (standings) =>
+    alternate(WARM_UP_ROUNDS + bench.rounds, standings, async (standing, round) => {
+      const cost = await measureWakeCost(standing);
+      if (round > 0 && round < WARM_UP_ROUNDS) return;
+      const name = `${FAN_OUT_LABEL}, ${round === 0 ? "fresh" : "warm"} servers: CPU time per query`;
+      bench.figures.add(standing.at, name, "µs", "less", cost);
+    }),
+  );
+  // Use new servers, so that memory left over from the queries above does not hide the cost.
   await withClusters(bench, { servers: 3 }, async (standings) => {
     for (const { cluster } of standings) await (await cluster.leader()).api.put("watched", "0");
     for (const standing of standings) await idle(bench, standing);
   });
+}
+
+/** Returns the servers' CPU time per blocking query that one write wakes, in microseconds. */
+async function measureWakeCost({ cluster }: RunningContestant): Promise<number> {
+  const server = await cluster.leader();
+  const change = (): Promise<unknown> => server.api.put("watched", String(performance.now()));
+  await change();
+  const { headers } = await server.api.request("GET", "/v1/kv/watched");
+  const path = `/v1/kv/watched?index=${headers["x-consul-index"]}&wait=10m`;
+  const { cost } = await measureFanOut({
+    watchers: WATCHERS,
+    watch: (onAnswer) => openBlockingQueries(server, WATCHERS, path, onAnswer),
+    change,
+    used: () => processorMs(cluster.servers),
+  });
+  return cost;
 }
 
 async function idle(bench: BenchContext, standing: RunningContestant): Promise<void> {
@@ -39,12 +77,13 @@ async function idle(bench: BenchContext, standing: RunningContestant): Promise<v
     "less",
     (after - before) / IDLE / 1024,
   );
-  bench.figures.add(
-    standing.at,
-    `${LABEL}: CPU of the leader`,
-    "% of a core",
-    "less",
-    await used(),
-  );
+  for (let round = 0; round < bench.rounds; round++)
+    bench.figures.add(
+      standing.at,
+      `${LABEL}: CPU of the leader`,
+      "% of a core",
+      "less",
+      await used(),
+    );
   end();
 }

@@ -5,7 +5,7 @@ const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { Script } = require("node:vm");
 
-/** Runs the bundle, which is a function expression, and returns its exports and the compiled script. */
+/** Runs the bundle, a function expression, and returns its exports and the compiled script. */
 function load(name) {
   const filename = join(__dirname, name);
   // Reading with an encoding would leave about 2 MB more in the C heap.

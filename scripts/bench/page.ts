@@ -121,9 +121,10 @@ export class ResultsPage {
       ].join("\n"),
       wrap(`Both programs use their default settings, except that the limit on connections per
         client is raised and Consul's update check is off. They take turns under the same load. Each
-        figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s. Fresh
-        servers and the memory per query are measured once. KV requests go to the leader, with values of 100 bytes and the
-        default consistency mode. CPU time is the sum over all servers unless a row says otherwise.`),
+        figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s.
+        Fresh servers and the memory per query are measured once. KV requests go to the leader, with
+        values of 100 bytes and the default consistency mode. CPU time
+        is the sum over all servers unless a row says otherwise.`),
       wrap(`The ratio is Kvorum's figure divided by the other program's. Higher is better for rates, and lower
         is better for everything else. A difference below ${tiePercent}% counts as a tie.`),
     ];

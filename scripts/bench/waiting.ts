@@ -27,7 +27,8 @@ export async function benchWaiting(bench: BenchContext): Promise<void> {
     alternate(WARM_UP_ROUNDS + bench.rounds, standings, async (standing, round) => {
       const cost = await measureWakeCost(standing);
       if (round > 0 && round < WARM_UP_ROUNDS) return;
-      const name = `${FAN_OUT_LABEL}, ${round === 0 ? "fresh" : "warm"} servers: CPU time per query`;
+      const age = round === 0 ? "fresh" : "warm";
+      const name = `${FAN_OUT_LABEL}, ${age} servers: CPU time per query`;
       bench.figures.add(standing.at, name, "µs", "less", cost);
     }),
   );

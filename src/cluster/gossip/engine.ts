@@ -106,7 +106,7 @@ export class GossipDriver implements Disposable {
     // stall.
     const now = this.#clock.now();
     const due = Math.max(now, Math.min(gossipDue, this.serf.dueMs));
-    // Also move the timer to a later time, so that an acknowledged probe's timeout causes no wakeup.
+    // Also postpone the timer, so that an acknowledged probe's timeout causes no wakeup.
     // An overdue timer stays, because its delay is the measure of a stall.
     if (due === this.#wakeAtMs || now >= this.#wakeAtMs) return;
     this.#timer?.[Symbol.dispose]();

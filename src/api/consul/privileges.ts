@@ -39,6 +39,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
   // Routes used by monitoring.
   [/^GET \/v1\/operator\/(raft|autopilot)\/|^GET \/v1\/operator\/(kvorum\/raft|usage)$/, open],
+  [/^GET \/v1\/usage\/nodes?(\/|$)/, open],
   // The service mesh routes have constant responses.
   [
     / \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/,

@@ -43,6 +43,10 @@ export function markConnected(): void {
 export function markDisconnected(): void {
   isLost = true;
 }
+/** Forgets the last response, so that a page without live data does not appear disconnected. */
+export function resetConnectionStatus(): void {
+  if (!isLost) lastResponseAt = 0;
+}
 
 /**
  * Watches endpoints while the tab is visible, using one connection at a time. The first path is a

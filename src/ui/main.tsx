@@ -1,7 +1,7 @@
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { getToken, loadDatacenters } from "./api.ts";
-import { getConnectionStatus } from "./live.ts";
+import { getConnectionStatus, resetConnectionStatus } from "./live.ts";
 import { ACL_SECTIONS, AccessList } from "./pages/access.tsx";
 import { AccessItemPage } from "./pages/access-item.tsx";
 import { ClusterPage } from "./pages/cluster.tsx";
@@ -47,6 +47,7 @@ function App() {
   useEffect(() => {
     document.title = `${segments.filter((part) => part !== "").join(" / ") || "overview"} – ${datacenter} – Kvorum`;
     document.querySelector("h1")?.focus({ preventScroll: true });
+    resetConnectionStatus();
   }, [path]);
   return (
     <>

@@ -198,6 +198,7 @@ function lookUpTextName<N extends MessageKey>(
 
 /** Describes an event, with a link to the affected object if it has a page. */
 function EventLine({ event, times, since }: Repeats) {
+  const { Kind, Change, Service = "", TaskID = "", Container, PreviousRun } = event;
   const details = [event.Output, event.Message, event.Cause].filter(Boolean).join(": ");
   return (
     <span>
@@ -208,7 +209,12 @@ function EventLine({ event, times, since }: Repeats) {
           {t("eventSince", { time: formatTime(Date.parse(since)) })}
         </>
       )}
-      {details === "" ? null : <small>{details}</small>}
+      <small>
+        {details}{" "}
+        {Kind === "task" && Change !== "rejected" && Change !== "unschedulable" ? (
+          <a href={buildLogsHref(Service, TaskID, Container, PreviousRun)}>{t("lastLogLines")}</a>
+        ) : null}
+      </small>
     </span>
   );
 }
@@ -281,14 +287,7 @@ function EventText({ event }: { readonly event: JournalEvent }) {
         <>
           <a href={buildServiceHref(Service)}>{Service}</a>{" "}
           {translate(lookUpTextName(TASK, Change))}
-          {formatTaskDetails(event)}{" "}
-          {Change === "rejected" || Change === "unschedulable" ? null : (
-            <a
-              href={buildLogsHref(Service, event.TaskID ?? "", event.Container, event.PreviousRun)}
-            >
-              {t("lastLogLines")}
-            </a>
-          )}
+          {formatTaskDetails(event)}
         </>
       );
     case "scale":

@@ -1,81 +1,33 @@
-// Deploys examples/compose on three hosts with the real Traefik. Busybox scripts stand in for the
-// images of the application and the database, which cannot be built without a network.
+// Deploys examples/compose on three hosts with `kvorum compose`.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
-import { get } from "node:http";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
-import { Network } from "../../support/network.ts";
-import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
-import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
+import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
-import { Host } from "./host.ts";
-import { Registry } from "./registry.ts";
+import {
+  EXAMPLE_FILE,
+  ExampleCluster,
+  missingForExample,
+  requestShop,
+  STAND_IN_OVERRIDE,
+} from "./example-cluster.ts";
 
-const EXAMPLE = resolve(import.meta.dirname, "../../../examples/compose/compose.yaml");
-const TRAEFIK = findCurrentProgram("traefik");
-const missing = missingForEngine() ?? (TRAEFIK === undefined ? "traefik" : undefined);
 const LOGIN = "me:secret";
-const DATA = "/var/lib/postgresql/data";
-
-/** The application exits unless its migration has run. It serves the list of all migrations. */
-const createScripts = (version: string): Readonly<Record<string, string>> => ({
-  shop: `case $1 in
-    migrate) wget -qO- http://db/cgi-bin/migrate?${version} ;;
-    check) wget -qO- http://127.0.0.1:8080/ ;;
-    serve) wget -qO /tmp/index.html http://db/log && grep ${version} /tmp/index.html || exit 1
-      httpd -p 8080 -h /tmp; trap 'sleep 1; exit 0' TERM; sleep 1000 & wait ;;
-  esac`,
-  database: `mkdir -p ${DATA}/cgi-bin; cp /bin/migrate ${DATA}/cgi-bin; touch ${DATA}/log
-    sleep 2; httpd -h ${DATA}; trap 'exit 0' TERM; sleep 1000 & wait`,
-  migrate: `printf '%s ' "$QUERY_STRING" >> ${DATA}/log; printf 'Content-Type: text/plain\\r\\n\\r\\nok'`,
-  pg_isready: "wget -qO- http://127.0.0.1/log",
-});
-
-const OVERRIDE = {
-  services: {
-    traefik: {
-      image: "base:1",
-      pull_policy: "never",
-      entrypoint: ["/traefik", "--providers.swarm.refreshSeconds=1"],
-      volumes: [`${TRAEFIK}:/traefik:ro`, "/lib:/lib:ro", "/lib64:/lib64:ro"],
-    },
-    // The test counts three tasks, so its requests must not add replicas.
-    app: { entrypoint: ["shop"], deploy: { labels: { "kvorum.autoscale.max": "3" } } },
-    migrate: { entrypoint: ["shop"] },
-    db: { image: "base:1", pull_policy: "never", command: ["database"] },
-  },
-};
+const { services } = STAND_IN_OVERRIDE;
+/** The test counts three tasks, so its requests must not add replicas. */
+const FIXED_REPLICAS = { deploy: { labels: { "kvorum.autoscale.max": "3" } } };
+const OVERRIDE = { services: { ...services, app: { ...services.app, ...FIXED_REPLICAS } } };
 
 describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
-  const directory = createTempDirectory("c");
+  const cluster = new ExampleCluster();
+  const { directory } = cluster;
   const project = join(directory, "shop");
-  let network: Network | undefined;
-  let registry: Registry | undefined;
-  let hosts: readonly Host[] = [];
-  const getManager = (): Host => hosts[0] ?? assert.fail("no hosts");
 
-  const buildArchive = async (version: string): Promise<string> => {
-    const archive = join(directory, `${version}.tar`);
-    await buildBusyboxArchive(archive);
-    mkdirSync(join(directory, "bin"), { recursive: true });
-    for (const [name, script] of Object.entries(createScripts(version)))
-      writeFileSync(join(directory, "bin", name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-    execFileSync("tar", [
-      "-C",
-      directory,
-      "-rf",
-      archive,
-      ...Object.keys(createScripts(version)).map((name) => `./bin/${name}`),
-    ]);
-    return archive;
-  };
   const compose = (...args: readonly string[]): Promise<string> => {
-    const env = [`KVORUM_HTTP_ADDR=${getManager().address}:8500`, `DOCKER_CONFIG=${directory}`];
-    return getManager().command(
+    const env = [`KVORUM_HTTP_ADDR=${cluster.manager.address}:8500`, `DOCKER_CONFIG=${directory}`];
+    return cluster.manager.command(
       "env",
       "-C",
       project,
@@ -87,50 +39,12 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
       ...args,
     );
   };
-  /** Returns the body of a successful response, or else a description of the failure. */
-  const request = (host: Host): Promise<string> =>
-    new Promise((done) => {
-      get(`http://${host.address}:8080/`, { agent: false }, async (response) => {
-        const body = await response.toArray().then((chunks) => chunks.join(""), String);
-        done(response.statusCode === 200 ? body.trim() : `status ${response.statusCode}`);
-      }).on("error", (error) => done(error.message));
-    });
-
   before(async () => {
-    if (missing !== undefined) return;
-    network = new Network(3);
-    const archive = await buildArchive("v1");
-    registry = new Registry(archive, LOGIN);
-    const address = `${network.outside}:${await registry.listen(network.outside)}`;
-    const engineCommand = [engineProgram(), `--insecure-registry=${address}`];
-    hosts = network.hosts.map(
-      (host, index) =>
-        new Host({
-          ...host,
-          name: `h${index + 1}`,
-          folder: join(directory, `${index + 1}`),
-          engineCommand,
-        }),
-    );
-    await Promise.all(hosts.map((host) => host.start()));
-    // The hosts reach the registry and each other, but nothing else.
-    for (const host of hosts) await host.command("ip", "route", "del", "default");
-    await Promise.all(hosts.map((host) => host.engine("import", archive, "base:1")));
-    const manager = getManager();
-    await manager.docker("swarm", "init", "--listen-addr", manager.address);
-    const token = await manager.docker("swarm", "join-token", "-q", "worker");
-    for (const host of hosts.slice(1))
-      await host.docker(
-        "swarm",
-        "join",
-        "--listen-addr",
-        host.address,
-        "--token",
-        token,
-        `${manager.address}:2377`,
-      );
+    if (missingForExample !== undefined) return;
+    await cluster.start({ login: LOGIN });
+    const address = cluster.registryAddress;
     mkdirSync(project);
-    copyFileSync(EXAMPLE, join(project, "compose.yaml"));
+    copyFileSync(EXAMPLE_FILE, join(project, "compose.yaml"));
     writeFileSync(join(project, "compose.override.yaml"), JSON.stringify(OVERRIDE));
     writeFileSync(join(project, ".env"), `REGISTRY=${address}\nHTTP_PORT=8080\nDB_PASSWORD=x\n`);
     writeFileSync(
@@ -138,33 +52,29 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
       JSON.stringify({ auths: { [address]: { auth: btoa(LOGIN) } } }),
     );
   });
-  after(async () => {
-    await Promise.all([...hosts, registry].map((each) => each?.[Symbol.asyncDispose]()));
-    network?.[Symbol.dispose]();
-    removeDirectory(directory);
-  });
+  after(() => cluster[Symbol.asyncDispose]());
 
   it("starts in order, and rolls out a newly pushed latest without losing a request", async (t) => {
-    if (missing !== undefined) return cannotRun(t, missing);
+    if (missingForExample !== undefined) return cannotRun(t, missingForExample);
     await compose("up", "-d");
     await compose("up", "--wait");
-    for (const host of hosts)
+    for (const host of cluster.hosts)
       await until(
         `${host.name} serves the application`,
-        async () => (await request(host)) === "v1",
+        async () => (await requestShop(host)) === "v1",
         120_000,
       );
 
     const responses = new Map<string, number>();
     let isDeploying = true;
-    const clients = hosts.map(async (host) => {
+    const clients = cluster.hosts.map(async (host) => {
       while (isDeploying) {
-        const response = await request(host);
+        const response = await requestShop(host);
         responses.set(response, (responses.get(response) ?? 0) + 1);
       }
     });
     try {
-      registry?.push(await buildArchive("v2"));
+      await cluster.push("v2");
       await compose("up", "--wait");
       await until(
         "the old tasks have stopped",
@@ -177,7 +87,7 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
     }
     t.diagnostic(JSON.stringify([...responses]));
     assert.deepEqual([...responses.keys()].sort(), ["v1", "v1 v2"]);
-    const states = await getManager().docker(
+    const states = await cluster.manager.docker(
       "stack",
       "ps",
       "shop",
@@ -188,9 +98,9 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
   });
 
   it("keeps the database's volume until down -v", async (t) => {
-    if (missing !== undefined) return cannotRun(t, missing);
+    if (missingForExample !== undefined) return cannotRun(t, missingForExample);
     const listVolumes = async (): Promise<string> =>
-      (await Promise.all(hosts.map((host) => host.engine("volume", "ls", "-q")))).join("");
+      (await Promise.all(cluster.hosts.map((host) => host.engine("volume", "ls", "-q")))).join("");
     await compose("down");
     assert.equal(await listVolumes(), "shop_data");
     await compose("down", "-v");
@@ -198,7 +108,7 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
   });
 
   it("pins a built image that is in no registry to the local node", async (t) => {
-    if (missing !== undefined) return cannotRun(t, missing);
+    if (missingForExample !== undefined) return cannotRun(t, missingForExample);
     const build = (text: string): void =>
       writeFileSync(
         join(project, "Dockerfile"),

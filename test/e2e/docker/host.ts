@@ -27,7 +27,7 @@ export interface HostOptions {
 }
 
 /** Settings that speed up voter promotion and elections. */
-const FAST_ELECTION_HCL =
+export const FAST_ELECTION_HCL =
   'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
 
 /**

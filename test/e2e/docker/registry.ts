@@ -8,7 +8,7 @@ const MANIFEST = "application/vnd.docker.distribution.manifest.v2+json";
 const CONFIG = "application/vnd.docker.container.image.v1+json";
 const LAYER = "application/vnd.docker.image.rootfs.diff.tar.gzip";
 
-/** An image registry that serves the versions of one image and requires basic authentication. */
+/** An image registry that serves the versions of one image and can require basic authentication. */
 export class Registry implements AsyncDisposable {
   /** Digest of the manifest that was pushed last, which the tag `latest` refers to. */
   digest = "";
@@ -17,13 +17,16 @@ export class Registry implements AsyncDisposable {
   readonly #server: Server;
 
   /** `archive` is the image's root file system, in the format of `docker import`. */
-  constructor(archive: string, credentials: string) {
+  constructor(archive: string, credentials?: string) {
     this.push(archive);
     this.#server = createServer((request, response) => {
       const reference = request.url?.split("/").at(-1) ?? "";
       const wanted = reference === "latest" ? this.digest : reference;
       const found = this.#blobs.get(wanted);
-      if (request.headers.authorization !== `Basic ${Buffer.from(credentials).toString("base64")}`)
+      if (
+        credentials !== undefined &&
+        request.headers.authorization !== `Basic ${btoa(credentials)}`
+      )
         response.writeHead(401, { "WWW-Authenticate": 'Basic realm="test"' }).end();
       else if (request.url === "/v2/") response.end("{}");
       else if (found === undefined) response.writeHead(404).end();

@@ -57,13 +57,27 @@ export function buildRequestHead(
   const { socket, method, rawHeaders, headers } = request;
   const client = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
   const copied = copyHeaders(rawHeaders, headers.connection ?? "", REQUEST_OMITTED);
-  let head = `${method} ${path} HTTP/1.1\r\nHost: ${authority}\r\n`;
-  for (let at = 0; at < copied.length; at += 2) head += `${copied[at]}: ${copied[at + 1]}\r\n`;
+  let head = `${method} ${path} HTTP/1.1\r\nHost: ${authority}\r\n${formatHeaders(copied)}`;
   head += `X-Forwarded-For: ${client}\r\nX-Real-Ip: ${client}\r\n`;
   head += `X-Forwarded-Host: ${authority}\r\nX-Forwarded-Port: ${socket.localPort}\r\n`;
   head += `X-Forwarded-Proto: ${socket instanceof TLSSocket ? "https" : "http"}\r\n`;
   const connection = isUpgrade ? `Upgrade\r\nUpgrade: ${headers.upgrade ?? ""}` : "keep-alive";
   return `${head}${buildFramingHeader(request)}Connection: ${connection}\r\n\r\n`;
+}
+
+/** Returns a client's request line and headers without the Upgrade header, in Latin-1. */
+export function buildHeadWithoutUpgrade(request: IncomingMessage): string {
+  const { method, url, httpVersion, rawHeaders } = request;
+  const copied = copyHeaders(rawHeaders, "", new Set(["upgrade"]));
+  return `${method} ${url} HTTP/${httpVersion}\r\n${formatHeaders(copied)}\r\n`;
+}
+
+/** Formats alternating names and values as header lines. */
+export function formatHeaders(rawHeaders: readonly string[]): string {
+  let lines = "";
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    lines += `${rawHeaders[at]}: ${rawHeaders[at + 1]}\r\n`;
+  return lines;
 }
 
 /** Returns the headers to send to the client, as alternating names and values. */

@@ -1,9 +1,11 @@
 import { once } from "node:events";
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Exchange } from "./exchange.ts";
+import { buildHeadWithoutUpgrade, hasBody } from "./headers.ts";
 import {
   CLIENT_IDLE_MS,
   HEADERS_TIMEOUT_MS,
@@ -51,13 +53,14 @@ export class IngressListener implements Disposable {
     server.maxConnections = MAX_CLIENTS;
     server.on("error", () => undefined); // a failed accept affects only that client
     server.on("connection", (socket: Socket) => {
+      if (this.#sockets.has(socket)) return;
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
     });
     server.on("request", (request, response) =>
       options.onRequest({ request, response, isUpgrade: false }),
     );
-    server.on("upgrade", (request, _socket, head) => options.onRequest(toUpgrade(request, head)));
+    server.on("upgrade", (request, _socket, head) => this.#handleUpgrade(request, head));
   }
 
   /** Opens or closes the port. Requests in progress continue. Resolves after the first attempt. */
@@ -71,6 +74,22 @@ export class IngressListener implements Disposable {
   [Symbol.dispose](): void {
     void this.setOpen(false);
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #handleUpgrade(request: IncomingMessage, rest: Buffer): void {
+    const { socket } = request;
+    socket.unshift(rest);
+    if (hasBody(request)) {
+      // Node.js does not parse the body of an upgrade request. Decline the upgrade (RFC 9110 §7.8)
+      // and have the server parse the request again as an ordinary one.
+      socket.unshift(buildHeadWithoutUpgrade(request), "latin1");
+      this.#server.emit(socket instanceof TLSSocket ? "secureConnection" : "connection", socket);
+      return;
+    }
+    socket.on("error", () => undefined); // handled by the close event
+    const response = createUpgradeResponse(request);
+    if (response === undefined) socket.destroy();
+    else this.#options.onRequest({ request, response, isUpgrade: true });
   }
 
   #enqueue(): Promise<void> {
@@ -116,16 +135,19 @@ export class IngressListener implements Disposable {
 
 /**
  * Creates a response object for an upgrade request. The proxy uses this object to respond if no
- * task accepts the upgrade.
+ * task accepts the upgrade. Returns `undefined` if the request is pipelined behind another one that
+ * is still in progress.
  */
-function toUpgrade(request: IncomingMessage, head: Buffer): Exchange {
+function createUpgradeResponse(request: IncomingMessage): ServerResponse | undefined {
   const { socket } = request;
-  socket.on("error", () => undefined); // handled by the close event
-  socket.unshift(head);
   const response = new ServerResponse(request);
   response.shouldKeepAlive = false;
-  response.assignSocket(socket);
+  try {
+    response.assignSocket(socket);
+  } catch {
+    return undefined;
+  }
   socket.on("drain", () => response.emit("drain"));
   response.on("finish", () => socket.destroySoon());
-  return { request, response, isUpgrade: true };
+  return response;
 }

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { enableTcpKeepAlive } from "../../../lib/platform/index.ts";
 import type { ConnectionUser, TaskConnection } from "./connection-pool.ts";
 import { type Exchange, sendStatus } from "./exchange.ts";
-import { buildResponseHeaders, hasBody, isChunked } from "./headers.ts";
+import { buildResponseHeaders, formatHeaders, hasBody, isChunked } from "./headers.ts";
 import { type ResponseHead, type ResponseListener, ResponseParser } from "./response-parser.ts";
 
 export type RequestOutcome =
@@ -46,9 +46,8 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   }
 
   onConnect(): void {
-    const { request, isUpgrade } = this.#exchange;
     this.#connection.socket.write(this.#head, "latin1");
-    this.#progress = hasBody(request) && !isUpgrade ? "sending" : "sent";
+    this.#progress = hasBody(this.#exchange.request) ? "sending" : "sent";
     if (this.#progress === "sending") this.#sendBody();
   }
 
@@ -164,8 +163,7 @@ function writeChunk(socket: Socket, data: Buffer): boolean {
 
 /** Passes on a task's `101 Switching Protocols` and then copies bytes in both directions. */
 function tunnel(client: Socket, task: Socket, { rawHeaders }: ResponseHead, rest: Buffer): void {
-  const lines = rawHeaders.map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`));
-  client.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join("")}\r\n`, "latin1");
+  client.write(`HTTP/1.1 101 Switching Protocols\r\n${formatHeaders(rawHeaders)}\r\n`, "latin1");
   client.write(rest);
   for (const [from, to] of [
     [client, task],

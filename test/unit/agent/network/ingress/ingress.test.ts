@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type RequestListener, request } from "node:http";
 import { request as requestTls } from "node:https";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, it } from "node:test";
@@ -212,6 +212,32 @@ describe("the ingress proxy", () => {
     await route(task.info);
     await assert.rejects(once(open("/app/other"), "open"), /400/);
     await assert.rejects(once(open("/unrouted"), "open"), /404/);
+  });
+
+  it("declines an upgrade that has a body, and forwards the request with its body", async () => {
+    const task = await startTask("a");
+    const certificates = [{ name: "one", hosts: [""], certificate: SERVER_CERT, key: SERVER_KEY }];
+    await node.set([buildEndpoint("web", [task.info])], { routes: ROUTES, certificates });
+    await node.waitForLog(`port=${HTTP_PORT}`);
+    await node.waitForLog(`port=${HTTPS_PORT}`);
+    const headers = { Host: "shop.test", Connection: "Upgrade", Upgrade: "h2c" };
+    const large = "x".repeat(1_000_000);
+    assert.equal(await send("/app", headers, "1"), "a1");
+    assert.equal(await send("/app", { ...headers, "Transfer-Encoding": "chunked" }, "2"), "a2");
+    assert.equal(await send("/app", headers, large), `a${large}`);
+    const options = { host, port: HTTPS_PORT, path: "/app", method: "POST", headers };
+    const outgoing = requestTls({ ...options, agent: false, rejectUnauthorized: false });
+    const [response] = (await once(outgoing.end(large), "response")) as [IncomingMessage];
+    assert.equal(await text(response), `a${large}`);
+  });
+
+  it("closes a connection that pipelines an upgrade behind another request", async () => {
+    await route((await startTask("a")).info);
+    const head = "GET /app HTTP/1.1\r\nHost: shop.test\r\n";
+    const client = connect(HTTP_PORT, host);
+    client.write(`${head}\r\n${head}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`);
+    assert.equal(await text(client), "");
+    assert.equal(await send(), "a");
   });
 
   it("selects certificates by server name and never writes their private keys to disk", async () => {

@@ -1,4 +1,6 @@
 import { writeFileSync } from "node:fs";
+import type { Host } from "../../../test/e2e/docker/host.ts";
+import { until } from "../../../test/support/until.ts";
 import type { ClusterHosts, Distribution } from "./cluster.ts";
 
 /** Describes a Kvorum cluster of one manager, whose workers use Docker Engine. */
@@ -18,15 +20,34 @@ export function describeKvorum(program: string): Distribution {
   };
 }
 
+/** Forms the cluster with curl, which is also how the startup of Kubernetes is polled. */
 async function start({ control, nodes, kubeconfig }: ClusterHosts): Promise<void> {
-  await Promise.all([control, ...nodes].map((host) => host.startAgent()));
-  await control.docker("swarm", "init", "--availability=drain", "--listen-addr", control.address);
-  const token = await control.docker("swarm", "join-token", "-q", "worker");
+  for (const host of [control, ...nodes]) host.spawnAgent();
+  await waitForAgent(control);
+  await callAgent(control, "/swarm/init", { ListenAddr: control.address, Availability: "drain" });
+  const swarm: { JoinTokens: { Worker: string } } = JSON.parse(await callAgent(control, "/swarm"));
+  const join = async (node: Host): Promise<void> => {
+    await waitForAgent(node);
+    await callAgent(node, "/swarm/join", {
+      ListenAddr: node.address,
+      RemoteAddrs: [`${control.address}:2377`],
+      JoinToken: swarm.JoinTokens.Worker,
+    });
+  };
   const [config] = await Promise.all([
     control.command(control.program, "kubeconfig", `-http-addr=${control.address}:8500`),
-    ...nodes.map((node) =>
-      node.docker("swarm", "join", "--token", token, `${control.address}:2377`),
-    ),
+    ...nodes.map(join),
   ]);
   writeFileSync(kubeconfig, config, { mode: 0o600 });
+}
+
+async function waitForAgent(host: Host): Promise<void> {
+  await until(`the agent on ${host.name} responds`, () => callAgent(host, "/_ping"));
+}
+
+/** Calls the agent's Engine API, with POST if there is a body. Returns the response's body. */
+function callAgent(host: Host, path: string, body?: object): Promise<string> {
+  const flags = ["-fsS", "--noproxy", "*", "--unix-socket", host.agentSocket];
+  const data = body === undefined ? [] : ["--json", JSON.stringify(body)];
+  return host.command("curl", ...flags, ...data, `http://localhost${path}`);
 }

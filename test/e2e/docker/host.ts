@@ -133,6 +133,15 @@ export class Host implements AsyncDisposable {
   }
 
   async startAgent(): Promise<void> {
+    this.spawnAgent();
+    await until(
+      `the agent on ${this.name} responds`,
+      async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "",
+    );
+  }
+
+  /** Starts the agent without waiting for it. */
+  spawnAgent(): void {
     const {
       folder,
       name,
@@ -153,12 +162,13 @@ export class Host implements AsyncDisposable {
       "agent",
       ...own,
       `-engine=${hasEngine ? this.#socket : "none"}`,
-      `-engine-api=unix://${folder}/a`,
+      `-engine-api=unix://${this.agentSocket}`,
     ]);
-    await until(
-      `the agent on ${this.name} responds`,
-      async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "",
-    );
+  }
+
+  /** The path of the socket on which the agent serves the Engine API. */
+  get agentSocket(): string {
+    return `${this.#options.folder}/a`;
   }
 
   stopEngine(): Promise<void> {
@@ -179,7 +189,7 @@ export class Host implements AsyncDisposable {
 
   /** Runs the docker CLI against the agent. */
   docker(...args: readonly string[]): Promise<string> {
-    return docker(`unix://${this.#options.folder}/a`, args);
+    return docker(`unix://${this.agentSocket}`, args);
   }
 
   /** Runs the docker CLI directly against the engine. */

@@ -91,7 +91,7 @@ const METHODS = {
     ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion;
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
-    Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close;
+    Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close; Usage.Nodes; Usage.NodeHistory;
   `,
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
@@ -101,7 +101,8 @@ const METHODS = {
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
-    Kubernetes.Delete; Stream.Open; Internal.Overview;
+    Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
+    Usage.ServiceHistory;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `
@@ -110,7 +111,7 @@ const METHODS = {
   own: `
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
-    Stream.Accept;
+    Stream.Accept; Usage.Report; Usage.Backfill;
   `,
 };
 

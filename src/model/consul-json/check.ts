@@ -92,45 +92,16 @@ export const definition: GoFieldDecoder<JsonObject | undefined> = {
     value === null ? undefined : normalizeDefinition(definitionBody.read(value, location)),
 };
 
-/**
- * Decodes a check's `Definition` in a transaction, which supports only HTTP and TCP check settings.
- */
-export const txnCheckDefinitionField: GoFieldDecoder<JsonObject | undefined> = {
-  zero: undefined,
-  read(value, location) {
-    if (value === null) return undefined;
-    const { HTTP, TLSSkipVerify, Header, Method, Body, TCP, ...rest } = definitionBody.read(
-      value,
-      location,
-    );
-    return normalizeDefinition({
-      ...definitionBody.zero,
-      Interval: rest.IntervalDuration || rest.Interval,
-      Timeout: rest.TimeoutDuration || rest.Timeout,
-      DeregisterCriticalServiceAfter:
-        rest.DeregisterCriticalServiceAfterDuration || rest.DeregisterCriticalServiceAfter,
-      HTTP,
-      TLSSkipVerify,
-      Header,
-      Method,
-      Body,
-      TCP,
-      TLSServerName: rest.TLSServerName,
-      TCPUseTLS: rest.TCPUseTLS,
-      UDP: rest.UDP,
-      OSService: rest.OSService,
-    });
-  },
-};
-
 function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
   const time = (value: bigint): string | undefined =>
     value === 0n ? undefined : formatJsonDuration(value);
   const normalized: JsonObject = {
-    Interval: time(decoded.Interval),
+    Interval: time(decoded.IntervalDuration || decoded.Interval),
     OutputMaxSize: decoded.OutputMaxSize === 0 ? undefined : decoded.OutputMaxSize,
-    Timeout: time(decoded.Timeout),
-    DeregisterCriticalServiceAfter: time(decoded.DeregisterCriticalServiceAfter),
+    Timeout: time(decoded.TimeoutDuration || decoded.Timeout),
+    DeregisterCriticalServiceAfter: time(
+      decoded.DeregisterCriticalServiceAfterDuration || decoded.DeregisterCriticalServiceAfter,
+    ),
     HTTP: decoded.HTTP || undefined,
     TLSSkipVerify: decoded.TLSSkipVerify || undefined,
     Header:

@@ -98,7 +98,7 @@ const proxyBody = struct(
 );
 
 /** Proxy settings in transactions, which accept only the API client's field names. */
-export const txnProxyField = struct("api.AgentServiceConnectProxyConfig", {
+const txnProxyBody = struct("api.AgentServiceConnectProxyConfig", {
   ...PROXY,
   Upstreams: list(struct("api.Upstream", UPSTREAM), "api.Upstream"),
   Expose: struct("api.ExposeConfig", {
@@ -111,13 +111,18 @@ export const txnProxyField = struct("api.AgentServiceConnectProxyConfig", {
  * Decodes Connect proxy settings and normalizes them to Consul's output format. `undefined` means
  * empty settings.
  */
-export const proxySettingsField: GoFieldDecoder<JsonObject | undefined> = {
-  zero: undefined,
-  read(value, location) {
-    if (value === null) return undefined;
-    return normalizeProxy(proxyBody.read(value, location));
-  },
-};
+function createProxyField(
+  body: GoFieldDecoder<DecodedValue<typeof proxyBody>>,
+): GoFieldDecoder<JsonObject | undefined> {
+  return {
+    zero: undefined,
+    read: (value, location) =>
+      value === null ? undefined : normalizeProxy(body.read(value, location)),
+  };
+}
+
+export const proxySettingsField = createProxyField(proxyBody);
+export const txnProxyField = createProxyField(txnProxyBody);
 
 /**
  * Decodes a service's `Connect` field and keeps only the `Native` flag. The sidecar definition is

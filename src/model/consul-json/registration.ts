@@ -126,7 +126,7 @@ export function decodeRegistration(
         decoded.Service === undefined
           ? undefined
           : toServiceInstance(decoded.Node, decoded.Service),
-      checks: [...checks, ...(decoded.Checks ?? [])].map(toCheck),
+      checks: [...checks, ...(decoded.Checks ?? [])].map(toCatalogCheck),
     },
   };
 }
@@ -149,7 +149,7 @@ export function decodeDeregistration(body: JsonValue): {
   };
 }
 
-function toServiceInstance(
+export function toServiceInstance(
   node: string,
   decoded: DecodedValue<typeof service>,
 ): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
@@ -181,7 +181,7 @@ function toServiceInstance(
 /**
  * Converts decoded weights. As in Consul, missing or invalid weights are replaced by the defaults.
  */
-export function normalizeWeights(
+function normalizeWeights(
   decoded: { readonly Passing: number; readonly Warning: number } | undefined,
 ): ServiceInstance["weights"] {
   const weights =
@@ -191,7 +191,9 @@ export function normalizeWeights(
   return getWeightsError(weights) === undefined ? weights : DEFAULT_WEIGHTS;
 }
 
-function toCheck(decoded: DecodedValue<typeof check>): Omit<Check, "createIndex" | "modifyIndex"> {
+export function toCatalogCheck(
+  decoded: DecodedValue<typeof check>,
+): Omit<Check, "createIndex" | "modifyIndex"> {
   return {
     node: decoded.Node,
     checkId: decoded.CheckID,

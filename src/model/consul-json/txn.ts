@@ -4,11 +4,10 @@ import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
-import { txnCheckDefinitionField, writeCheck } from "./check.ts";
+import { definition, writeCheck } from "./check.ts";
 import {
   type DecodedValue,
   decodeJson,
-  goAny,
   goBool,
   goBytes,
   goInt,
@@ -22,9 +21,9 @@ import {
   uint64,
 } from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
-import { portsField, toServicePorts } from "./ports.ts";
+import { portsField } from "./ports.ts";
 import { txnProxyField } from "./proxy.ts";
-import { normalizeWeights } from "./registration.ts";
+import { toCatalogCheck, toServiceInstance } from "./registration.ts";
 import { enterpriseField, meshField, peeringField, TENANCY_FIELDS } from "./unsupported.ts";
 import { writeList } from "./write.ts";
 
@@ -50,8 +49,7 @@ const node = struct("api.Node", {
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-/** Service mesh fields are validated and then dropped. */
-const meshAddress = struct("api.ServiceAddress", { Address: goString, Port: goInt });
+const serviceAddress = struct("api.ServiceAddress", { Address: goString, Port: goInt });
 const service = struct("api.AgentService", {
   ...TENANCY_FIELDS,
   PeerName: peeringField,
@@ -66,14 +64,16 @@ const service = struct("api.AgentService", {
   Meta: map(goString, "string"),
   Port: goInt,
   Address: goString,
-  TaggedAddresses: map(meshAddress, "api.ServiceAddress"),
+  TaggedAddresses: map(serviceAddress, "api.ServiceAddress"),
   Weights: optional(struct("api.AgentWeights", { Passing: goInt, Warning: goInt })),
   EnableTagOverride: goBool,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
   ContentHash: goString,
-  Proxy: optional(txnProxyField),
-  Connect: optional(struct("api.AgentServiceConnect", { Native: goBool, SidecarService: goAny })),
+  Proxy: txnProxyField,
+  Connect: optional(
+    struct("api.AgentServiceConnect", { Native: goBool, SidecarService: meshField }),
+  ),
 });
 const check = struct("api.HealthCheck", {
   ...TENANCY_FIELDS,
@@ -89,7 +89,7 @@ const check = struct("api.HealthCheck", {
   ServiceName: goString,
   ServiceTags: list(goString, "string"),
   Type: goString,
-  Definition: txnCheckDefinitionField,
+  Definition: definition,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
@@ -217,10 +217,6 @@ function toNodeOp(decoded: NonNullable<DecodedTxnOp["Node"]>, datacenter: string
   };
 }
 
-/**
- * Converts a service operation. As observed in Consul 1.8.7, transactions drop the kind, tagged
- * addresses, and proxy and Connect settings.
- */
 function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
   const { Service: input } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
@@ -231,53 +227,23 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
         getServiceInstanceError({ id: input.ID, service: input.Service, address: input.Address }) ??
         `unknown Service verb ${goQuote(decoded.Verb)}`,
     };
-  return {
-    kind: "service",
-    verb,
-    index: input.ModifyIndex,
-    service: {
-      node: decoded.Node,
-      id: input.ID,
-      kind: "",
-      service: input.Service,
-      tags: input.Tags,
-      address: input.Address,
-      taggedAddresses: undefined,
-      meta: input.Meta,
-      ...toServicePorts(input),
-      ...(input.SocketPath === "" ? {} : { socketPath: input.SocketPath }),
-      weights: normalizeWeights(input.Weights),
-      enableTagOverride: input.EnableTagOverride,
-      proxy: undefined,
-      connect: undefined,
-    },
-  };
+  const instance = toServiceInstance(decoded.Node, {
+    ...input,
+    // A deletion only identifies the instance, so it need not satisfy the rules of its kind.
+    Kind: verb === "set" || verb === "cas" ? input.Kind : "",
+    Connect: input.Connect?.Native === true ? { Native: true } : undefined,
+  });
+  return { kind: "service", verb, index: input.ModifyIndex, service: instance };
 }
 
-/** Converts a check operation. As in Consul, `Type` is dropped. */
 function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
   const { Check: input } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
   if (verb === undefined)
     return { kind: "refused", what: `unknown Check verb ${goQuote(decoded.Verb)}` };
-  return {
-    kind: "check",
-    verb,
-    index: input.ModifyIndex,
-    check: {
-      node: input.Node,
-      checkId: input.CheckID,
-      name: input.Name,
-      status: input.Status,
-      notes: input.Notes,
-      output: input.Output,
-      serviceId: input.ServiceID,
-      serviceName: input.ServiceName,
-      serviceTags: input.ServiceTags ?? [],
-      type: "",
-      definition: input.Definition,
-    },
-  };
+  // As in Consul, a transaction does not infer a missing type from the definition.
+  const stored = { ...toCatalogCheck(input), type: input.Type };
+  return { kind: "check", verb, index: input.ModifyIndex, check: stored };
 }
 
 /** Encodes the `Results` array, whose items have the form `{"KV":…}`, `{"Node":…}` and so on. */

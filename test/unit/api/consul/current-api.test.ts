@@ -252,6 +252,53 @@ describe("the API of current Consul", () => {
     assert.deepEqual((await json("PUT txn", [get], "")).Results, []);
   });
 
+  it("stores the same service and check in a transaction as in a catalog registration", async () => {
+    const services = [
+      { Service: "native", Connect: { Native: true } },
+      {
+        Service: "proxy",
+        Kind: "connect-proxy",
+        Port: 81,
+        TaggedAddresses: { wan: { Address: "192.0.2.1", Port: 82 } },
+        Proxy: {
+          DestinationServiceName: "native",
+          Upstreams: [{ DestinationName: "db", LocalBindPort: 83 }],
+        },
+      },
+    ];
+    const checks = [
+      { Name: "rpc", Type: "grpc", Definition: { GRPC: "a:1", IntervalDuration: 1e9 } },
+      { Name: "ping", Type: "h2ping", Definition: { H2PING: "a:1", DisableRedirects: true } },
+    ];
+    const Address = "192.0.2.9";
+    for (const Service of services)
+      await json("PUT catalog/register", { Node: "by-register", Address, Service, Checks: checks });
+    const Node = "by-txn";
+    await json("PUT txn", [
+      { Node: { Verb: "set", Node: { Node, Address } } },
+      ...services.map((Service) => ({ Service: { Verb: "set", Node, Service } })),
+      ...checks.map((check) => ({ Check: { Verb: "set", Check: { ...check, Node } } })),
+    ]);
+    const read = async (path: string) =>
+      (await send(`GET ${path}`)).text.replace(/by-\w+|Index": *\d+|\s/g, "");
+    for (const path of ["catalog/node", "health/node"])
+      assert.equal(await read(`${path}/by-txn`), await read(`${path}/by-register`));
+    assert.match(await read("catalog/node/by-txn"), /"Native":true.*connect-proxy.*192\.0\.2\.1/);
+    assert.match(await read("health/node/by-txn"), /"Type":"h2ping".*"Interval":"1s".*"GRPC"/);
+    for (const name of [Node, "by-register"]) await json("PUT catalog/deregister", { Node: name });
+  });
+
+  it("rejects an invalid proxy and a sidecar definition in a transaction", async () => {
+    const write = (Verb: string, fields: object) =>
+      send("PUT txn", [{ Service: { Verb, Node: "n", Service: { Service: "a", ...fields } } }]);
+    const proxy = { Kind: "connect-proxy" };
+    assert.match((await write("set", proxy)).text, /DestinationServiceName must be non-empty/);
+    assert.equal((await write("delete", proxy)).status, 200);
+    const { status, text } = await write("set", { Connect: { SidecarService: { Port: 1 } } });
+    assert.equal(status, 400);
+    assert.match(text, /SidecarService/);
+  });
+
   it("registers a service with named ports", async () => {
     const http = { Name: "http", Port: 80, Default: true };
     const admin = { Name: "admin", Port: 81, Default: false };

@@ -5,6 +5,7 @@ import type { NodeId } from "../lib/util/ids.ts";
 import type {
   AutopilotConfig,
   Backend,
+  ConfigEntryInput,
   DatacenterCoordinates,
   JournalPayload,
   KeyringPoolResponse,
@@ -111,6 +112,8 @@ export interface ServerSettings {
   readonly usesSwarmCertificates?: boolean;
   /** `journal.keep_values`. Defaults to true. */
   readonly journalValues?: boolean;
+  /** `config_entries.bootstrap`: the entries that a new leader creates if they are missing. */
+  readonly bootstrapConfigEntries?: readonly ConfigEntryInput[];
 }
 
 /** A server's dependencies. The caller owns `raft` and `rpc`, and closes them after the server. */

@@ -6,6 +6,7 @@ import { readAgentSettings } from "./agent.ts";
 import { readAuditSinks } from "./audit.ts";
 import { autoConfig, checkAutoConfig } from "./auto-config.ts";
 import { readBackupSettings } from "./backup.ts";
+import { readBootstrapConfigEntries } from "./config-entries.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
 import { DEFAULT_SETTINGS, DEV_DEFAULT_SETTINGS } from "./defaults.ts";
 import { readDnsConfig } from "./dns.ts";
@@ -169,6 +170,7 @@ function assemble(
     dns: readDnsConfig(reader, addresses.dnsListen),
     log: logSettings(reader),
     backup: readBackupSettings(reader),
+    bootstrapConfigEntries: readBootstrapConfigEntries(reader),
     audit: readAuditSinks(reader),
     telemetry: readSettings(reader, TELEMETRY_SETTINGS),
     join: readSettings(reader, JOIN_SETTINGS),

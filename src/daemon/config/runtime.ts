@@ -1,4 +1,5 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
+import type { ConfigEntryInput } from "../../model/index.ts";
 import type { AccessConfig } from "./access.ts";
 import type { AgentSettings } from "./agent.ts";
 import type { AuditSink } from "./audit.ts";
@@ -166,6 +167,7 @@ export interface RuntimeConfig
   readonly gossip: GossipSettings;
 
   readonly backup: BackupSettings;
+  readonly bootstrapConfigEntries: readonly ConfigEntryInput[];
   readonly raft: RaftSettings;
   readonly autopilot: AutopilotSettings;
   readonly limits: LimitSettings;

@@ -35,6 +35,7 @@ export function buildServerSettings(
     failedAfterMs: SERVER_FAILURE_TIMEOUT_MS,
     deadAfterMs: DEAD_SERVER_TIMEOUT_MS,
     introductions: config.autoConfig.authorization,
+    bootstrapConfigEntries: config.bootstrapConfigEntries,
     journalValues: config.access.journalValues,
     access: { ...accessSettings(config, files), replicationToken },
   };

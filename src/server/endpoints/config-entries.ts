@@ -15,7 +15,7 @@ import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 /** Creates or replaces an entry. Throws `bad-request` if it cannot be stored. */
 export function applyConfigEntry(
   context: ServerContext,
-  { entry: { kind, name, fields: text }, cas }: MethodRequest<"ConfigEntry.Apply">,
+  { entry: { kind, name, fields: text }, cas }: Omit<MethodRequest<"ConfigEntry.Apply">, "options">,
 ): Promise<boolean> {
   const fields = parseFields(text);
   const rejection = getConfigEntryRejection(kind, name, fields);
@@ -25,6 +25,13 @@ export function applyConfigEntry(
     seen: cas,
     put: buildConfigEntry(kind, name, fields),
   });
+}
+
+/** Creates the entries of `config_entries.bootstrap` that do not exist, and changes no others. */
+export async function bootstrapConfigEntries(context: ServerContext): Promise<void> {
+  for (const entry of context.settings.bootstrapConfigEntries ?? [])
+    if (context.state.configEntries.find(entry.kind, entry.name).value.length === 0)
+      await applyConfigEntry(context, { entry, cas: 0 });
 }
 
 export async function deleteConfigEntry(

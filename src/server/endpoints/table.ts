@@ -22,6 +22,7 @@ import { readNodeHistory, readServiceHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
+import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
 import { login, logout } from "./acl/login.ts";
 import { shouldForwardAclDelete, shouldForwardAclWrite, withoutDatacenter } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
@@ -120,11 +121,13 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     await logVersions.negotiation;
     return logVersions.common;
   },
-  "Acl.Write": async ({ context, replicator }, request) =>
-    shouldForwardAclWrite(context, request)
-      ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ??
-        writeAcl(context, request))
-      : writeAcl(context, request),
+  "Acl.Write": async ({ context, replicator }, request) => {
+    const { primary } = replicator;
+    if (primary === undefined) await createMissingBuiltInPolicies(context);
+    return primary !== undefined && shouldForwardAclWrite(context, request)
+      ? primary.call("Acl.Write", withoutDatacenter(request))
+      : writeAcl(context, request);
+  },
   "Acl.Delete": async ({ context, replicator }, request) =>
     shouldForwardAclDelete(context, request)
       ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ??

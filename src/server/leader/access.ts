@@ -5,7 +5,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import { type AclChange, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
-import { BUILT_IN_POLICIES } from "../endpoints/acl/built-in-policies.ts";
+import { listMissingBuiltInPolicies } from "../endpoints/acl/built-in-policies.ts";
 import { allocateTokenIds } from "../endpoints/acl/tokens.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
 import { findOrphanedNodeTokens } from "../endpoints/node-tokens.ts";
@@ -39,14 +39,10 @@ export async function startAclMaintenance(
 async function createBuiltins(context: ServerContext, isAfterRestore: boolean): Promise<void> {
   const { acl } = context.state;
   const { masterToken } = context.access.settings;
-  const changes: AclChange[] = [];
-  // Do not add built-in policies after a restore, so that the policies match the snapshot exactly.
-  // The next leader adds any that are missing.
+  // Do not add built-in policies after a restore, so that the policies match the snapshot exactly
+  // and an operator can compare them with the source. The next ACL write or leader adds them.
   const keepsPolicies = isAfterRestore && acl.list("aclPolicies").value.length > 0;
-  for (const [id, put] of keepsPolicies ? [] : BUILT_IN_POLICIES) {
-    if (acl.get("aclPolicies", id).value === undefined)
-      changes.push({ table: "aclPolicies", seen: 0, put });
-  }
+  const changes: AclChange[] = keepsPolicies ? [] : listMissingBuiltInPolicies(context);
   if (masterToken !== undefined && acl.getByName("aclTokens", masterToken).value === undefined) {
     changes.push(
       buildManagementToken({ ...allocateTokenIds(context), secretId: masterToken }, "Master Token"),

@@ -1,6 +1,7 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
+import { bootstrapConfigEntries } from "../endpoints/config-entries.ts";
 import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
 import type { LeaderDeps } from "../endpoints/table.ts";
 import type { ServerOptions } from "../interfaces.ts";
@@ -72,6 +73,14 @@ export function startLeaderTasks(
         start: (term) =>
           startAclMaintenance(context, term, restoredInTerm === context.raft.status().term),
       }),
+      ...((context.settings.bootstrapConfigEntries ?? []).length === 0
+        ? []
+        : [
+            requireVersion(context, 3, {
+              name: "config entries",
+              start: () => bootstrapConfigEntries(context),
+            }),
+          ]),
       { name: "replication of access control", start: (term) => replicator.start(term) },
       ...(orchestrator === undefined
         ? []

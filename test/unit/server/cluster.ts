@@ -50,6 +50,7 @@ export function createServerConfig(
     dataDir: "",
     bootstrap: false,
     bootstrapExpect: 0,
+    bootstrapConfigEntries: [],
     backup: { directory: "", intervalMs: 0, retain: 0 },
     engine: {
       host: "",

@@ -164,6 +164,11 @@ export const DEFINITION_SETTINGS: readonly SettingEntry[] = [
     "Watches, which run a program or call an HTTP endpoint when data changes. See [services](services.md#watches).",
     { list: true, reloads: true },
   ),
+  objectSetting(
+    "config_entries.bootstrap",
+    "[Config entries](compatibility.md#config-entries) that a new leader creates if they are missing.",
+    { list: true },
+  ),
   objectSetting("snapshot_agent", "Configuration for Consul's separate snapshot agent. Ignored."),
 ];
 

@@ -44,7 +44,6 @@ export const IGNORED_SETTINGS: readonly SettingEntry[] = [
     shown: "Cache.EntryFetchRate",
     effect: "none",
   }),
-  objectSetting("config_entries.bootstrap", "", { list: true, effect: "none" }),
   boolSetting("connect.enabled", "", { shown: "ConnectEnabled", effect: "none" }),
   boolSetting("connect.enable_mesh_gateway_wan_federation", "", {
     shown: "ConnectMeshGatewayWANFederationEnabled",

@@ -1,9 +1,11 @@
 import {
+  type AclChange,
   type AclPolicyRow,
   MANAGEMENT_POLICY_ID,
   READ_ONLY_POLICY_ID,
   type RowInput,
 } from "../../../model/index.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../../context.ts";
 
 /** Returns rules that grant `access` to everything. Clients compare the text with Consul's. */
 function formatGlobalRules(access: "read" | "write", extraResources: readonly string[]): string {
@@ -41,3 +43,18 @@ export const BUILT_IN_POLICIES: ReadonlyMap<string, RowInput<AclPolicyRow>> = ne
     },
   ].map((policy) => [policy.id, policy]),
 );
+
+/** Creates the built-in policies that a restored snapshot lacks. Concurrent calls are safe. */
+export async function createMissingBuiltInPolicies(context: ServerContext): Promise<void> {
+  const changes = listMissingBuiltInPolicies(context);
+  if (changes.length === 0) return;
+  const at = context.platform.clock.wall();
+  unwrapOutcome(await propose(context, "acl.write", { changes, whole: false, at }));
+}
+
+/** Returns a change that creates each built-in policy that does not exist. */
+export function listMissingBuiltInPolicies({ state }: ServerContext): AclChange[] {
+  return [...BUILT_IN_POLICIES.values()]
+    .filter(({ id }) => state.acl.get("aclPolicies", id).value === undefined)
+    .map((put) => ({ table: "aclPolicies", seen: 0, put }));
+}

@@ -3,6 +3,8 @@ import { type ClusterRow, newSwarmId } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { createDefaultNetworks, DEFAULT_SWARM_SPEC } from "./control/index.ts";
 
+export const DEFAULT_ADDRESS_POOL = "10.0.0.0/8";
+
 /** Settings that `swarm init` fixes for the lifetime of the cluster. */
 export type ClusterOptions = Partial<
   Pick<
@@ -31,7 +33,7 @@ export async function bootstrapSwarm(
     spec: DEFAULT_SWARM_SPEC,
     joinSecrets: options.joinSecrets ?? { worker: newSwarmId(random), manager: newSwarmId(random) },
     authority: options.authority ?? (await createCa("swarm-ca", clock.wall())),
-    defaultAddressPools: options.defaultAddressPools ?? ["10.0.0.0/8"],
+    defaultAddressPools: options.defaultAddressPools ?? [DEFAULT_ADDRESS_POOL],
     subnetSize: options.subnetSize ?? 24,
     dataPathPort: options.dataPathPort ?? 4789,
     ...(options.restricted === true && { restricted: true }),

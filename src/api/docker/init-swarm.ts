@@ -60,7 +60,10 @@ function mergeSettings(current: JsonValue | undefined, requested: JsonObject): J
 /** Returns the swarm settings in an init request, or `undefined` to use the defaults. */
 function getRequestedSettings(body: JsonValue | undefined): JsonObject | undefined {
   if (!isJsonObject(body)) return undefined;
-  const { Spec, AutoLockManagers } = body;
+  // Field names are case-insensitive, as in Go.
+  const fields = new Map(Object.entries(body).map(([name, value]) => [name.toLowerCase(), value]));
+  const Spec = fields.get("spec");
+  const AutoLockManagers = fields.get("autolockmanagers");
   if (AutoLockManagers === true)
     return { ...(isJsonObject(Spec) ? Spec : {}), EncryptionConfig: { AutoLockManagers } };
   return isJsonObject(Spec) ? Spec : undefined;

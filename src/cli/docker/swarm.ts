@@ -31,7 +31,7 @@ export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
   {
     name: "data-path-addr",
     kind: "string",
-    help: "Address or interface to use for data path traffic (format: <ip|interface>)",
+    help: "Address or interface for data path traffic, which must be the advertised one",
   },
   {
     name: "listen-addr",

@@ -114,3 +114,20 @@ function isUnspecified(ip: string): boolean {
 function joinHostPort(ip: string, port: string): string {
   return `${formatAddress(ip, 0).slice(0, -1)}${port}`;
 }
+
+/**
+ * Throws `SwarmRequestError` unless `DataPathAddr` is empty or resolves to the advertised address,
+ * which is the only one that carries overlay traffic.
+ */
+export function checkDataPathAddress(
+  requested: string,
+  advertise: string,
+  interfaces: Parameters<typeof resolveHostOrInterface>[1],
+): void {
+  const [advertised] = splitManagerAddress(advertise, "");
+  if (requested === "" || resolveHostOrInterface(requested, interfaces) === advertised) return;
+  throw new SwarmRequestError(
+    400,
+    `DataPathAddr (--data-path-addr) ${requested} is not supported: overlay traffic uses the advertised address ${advertised}. Omit it, or advertise that address`,
+  );
+}

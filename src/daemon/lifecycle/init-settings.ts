@@ -1,5 +1,5 @@
 import type { NodeAdmissionRequest } from "../../model/index.ts";
-import type { ClusterOptions } from "../../orchestrator/index.ts";
+import { type ClusterOptions, DEFAULT_ADDRESS_POOL } from "../../orchestrator/index.ts";
 import { getIpFamily } from "../config/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 import type { EngineRequestBody } from "./request-body.ts";
@@ -19,7 +19,8 @@ export function parseInitSettings(body: EngineRequestBody): SwarmInitSettings {
     throw new SwarmRequestError(400, 'swarm spec must be named "default"');
   const pools = body.texts("DefaultAddrPool");
   const subnetSize = body.number("SubnetSize");
-  for (const pool of pools) validateAddressPool(pool, subnetSize);
+  for (const pool of pools.length > 0 ? pools : [DEFAULT_ADDRESS_POOL])
+    validateAddressPool(pool, subnetSize);
   const port = body.number("DataPathPort");
   if (port !== 0 && !(port >= 1024 && port <= 49_151))
     throw new SwarmRequestError(
@@ -28,9 +29,8 @@ export function parseInitSettings(body: EngineRequestBody): SwarmInitSettings {
     );
   return {
     options: {
-      ...(pools.length === 0
-        ? {}
-        : { defaultAddressPools: pools, ...(subnetSize === 0 ? {} : { subnetSize }) }),
+      ...(pools.length === 0 ? {} : { defaultAddressPools: pools }),
+      ...(subnetSize === 0 ? {} : { subnetSize }),
       ...(port === 0 ? {} : { dataPathPort: port }),
     },
     availability: parseAvailability(body),

@@ -1,6 +1,6 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-import { assertCanListen, resolveManagerAddresses } from "./addresses.ts";
+import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "./addresses.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { usesSwarmIdentity } from "./identity.ts";
@@ -24,6 +24,7 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
     own: config.advertiseAddr,
   };
   const addresses = resolveManagerAddresses({ ...requested, interfaces: node.interfaces() });
+  checkDataPathAddress(body.text("DataPathAddr"), addresses.advertise, node.interfaces());
   const { options, availability } = parseInitSettings(body);
   const accessToken = body.text("AccessToken");
   if (accessToken !== "" && !UUID.test(accessToken))

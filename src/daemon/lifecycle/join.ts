@@ -1,7 +1,12 @@
 import { createCsr, parseJoinToken } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-import { DEFAULT_MANAGER_PORT, resolveManagerAddresses, splitManagerAddress } from "./addresses.ts";
+import {
+  checkDataPathAddress,
+  DEFAULT_MANAGER_PORT,
+  resolveManagerAddresses,
+  splitManagerAddress,
+} from "./addresses.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { parseAvailability } from "./init-settings.ts";
 import { requestJoin } from "./join-call.ts";
@@ -22,6 +27,7 @@ export async function joinSwarm(node: SwarmNode, request: EngineRequest): Promis
     own: agent.config.advertiseAddr,
     interfaces: node.interfaces(),
   });
+  checkDataPathAddress(body.text("DataPathAddr"), addresses.advertise, node.interfaces());
   const managers = body.texts("RemoteAddrs");
   if (managers.length === 0)
     throw new SwarmRequestError(400, "at least 1 RemoteAddr is required to join");

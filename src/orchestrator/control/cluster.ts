@@ -9,7 +9,7 @@ import {
 import type { SwarmView } from "../../server/state/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { outOfSequenceError } from "./errors.ts";
-import { checkSwarmSpec } from "./swarm-spec.ts";
+import { checkSwarmSpec, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 import type { Transaction } from "./transaction.ts";
 
 const UNLOCK_KEY_BYTES = 32;
@@ -30,6 +30,8 @@ export async function updateCluster(
   const current = requireCluster(tx.view);
   checkSwarmSpec(spec);
   if (version !== current.modifyIndex) throw outOfSequenceError();
+  // The response to `swarm init` cannot carry warnings, so the leader logs them too.
+  for (const warning of listIgnoredSwarmSettings(spec)) tx.context.logger.warn(warning);
   const { random } = tx.context.platform;
   const rotatesCa = (spec.CAConfig.ForceRotate ?? 0) > (current.spec.CAConfig.ForceRotate ?? 0);
   const keepsKey = current.spec.EncryptionConfig.AutoLockManagers && !rotate.unlockKey;

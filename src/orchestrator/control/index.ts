@@ -14,4 +14,4 @@ export {
   listRows,
   requireNetwork,
 } from "./references.ts";
-export { DEFAULT_SWARM_SPEC } from "./swarm-spec.ts";
+export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";

@@ -32,3 +32,17 @@ export function checkSwarmSpec({ CAConfig, Dispatcher, Labels }: SwarmSpec): voi
   if ("error" in parsed)
     throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${parsed.error}`);
 }
+
+/** Returns a warning for each setting that differs from its default but has no effect. */
+export function listIgnoredSwarmSettings({ Raft, TaskDefaults }: SwarmSpec): readonly string[] {
+  const defaults = new Map(Object.entries(DEFAULT_SWARM_SPEC.Raft));
+  const warnings = Object.entries(Raft)
+    .filter(([name, value]) => value !== defaults.get(name))
+    .map(([name]) => `Raft.${name} has no effect; tune Raft in the agent's configuration`);
+  const { Name = "", Options = {} } = TaskDefaults.LogDriver ?? {};
+  if (Name !== "" || Object.keys(Options).length > 0)
+    warnings.push(
+      "TaskDefaults.LogDriver has no effect; set the log driver of each service or of each engine",
+    );
+  return warnings;
+}

@@ -44,11 +44,6 @@ export interface WriteContext extends RoutedRequest {
 export type ReadHandler = (call: ReadContext) => EngineResponse | Promise<EngineResponse>;
 export type WriteHandler = (call: WriteContext) => Promise<EngineResponse>;
 
-/** Decodes the request body with Go's JSON semantics. */
-export function decodeRequestBody<T>(call: RoutedRequest, schema: GoSchema<T>): T {
-  return decodeBodyWithWarnings(call, schema).value;
-}
-
 /**
  * Decodes the request body and returns a warning for each unknown field that has a value, such as a
  * typo or a field from a newer API version.
@@ -74,3 +69,8 @@ export function decodeBodyWithWarnings<T>(
 export const buildResponse = (status: number, body: unknown): EngineResponse => ({ status, body });
 export const NO_CONTENT = buildResponse(204, undefined);
 export const EMPTY_OK_RESPONSE = buildResponse(200, undefined);
+
+/** Builds the response to an update. As in Docker, it has no body unless there are warnings. */
+export function buildUpdateResponse(warnings: readonly string[]): EngineResponse {
+  return warnings.length === 0 ? EMPTY_OK_RESPONSE : buildResponse(200, { Warnings: warnings });
+}

@@ -4,8 +4,8 @@ import { isOlderApiVersion } from "./api-version.ts";
 import type { WriteContext, WriteHandler } from "./call.ts";
 import {
   buildResponse,
-  decodeRequestBody,
-  EMPTY_OK_RESPONSE,
+  buildUpdateResponse,
+  decodeBodyWithWarnings,
   NO_CONTENT,
   type ReadHandler,
 } from "./call.ts";
@@ -20,6 +20,7 @@ type DataKind = keyof typeof SCHEMAS;
 type InputSpec = Decoded<typeof secretSpec>;
 type Row = SecretRow | ConfigRow;
 
+const IMMUTABLE_FIELDS = ["Driver", "Templating"] as const;
 const FILTERS = ["names", "name", "id", "label"];
 
 export interface SecretConfigHandlers {
@@ -65,7 +66,10 @@ export function createSecretConfigHandlers(kind: DataKind): SecretConfigHandlers
 
 async function create(call: WriteContext, kind: DataKind): Promise<EngineResponse> {
   const { version } = call.request;
-  const input: InputSpec = decodeRequestBody(call, SCHEMAS[kind]);
+  const { value: input, warnings: unknown } = decodeBodyWithWarnings<InputSpec>(
+    call,
+    SCHEMAS[kind],
+  );
   if (input.Templating !== undefined && isOlderApiVersion(version, "1.37"))
     throw badRequest(
       `${kind} templating is not supported on the specified API version: ${version}`,
@@ -73,11 +77,14 @@ async function create(call: WriteContext, kind: DataKind): Promise<EngineRespons
   const { id } = await call.control(`${METHOD_PREFIXES[kind]}.Create`, {
     spec: normalizeSpec(input),
   });
-  return buildResponse(201, { ID: id });
+  const ignored = input.Templating?.Options === undefined ? [] : ["Templating.Options is ignored"];
+  const Warnings = [...unknown, ...ignored];
+  return buildResponse(201, { ID: id, ...(Warnings.length > 0 && { Warnings }) });
 }
 
 async function update(call: WriteContext, kind: DataKind): Promise<EngineResponse> {
-  const { Name = "", Data, Labels }: InputSpec = decodeRequestBody(call, SCHEMAS[kind]);
+  const { value: input, warnings } = decodeBodyWithWarnings<InputSpec>(call, SCHEMAS[kind]);
+  const { Name = "", Data, Labels } = input;
   const version = call.query.get("version") ?? "";
   if (!/^\d{1,20}$/.test(version)) throw badRequest(`invalid ${kind} version`);
   await call.control(`${METHOD_PREFIXES[kind]}.Update`, {
@@ -87,7 +94,10 @@ async function update(call: WriteContext, kind: DataKind): Promise<EngineRespons
     data: Data,
     labels: Labels,
   });
-  return EMPTY_OK_RESPONSE;
+  const ignored = IMMUTABLE_FIELDS.filter((field) => input[field] !== undefined).map(
+    (field) => `${field} keeps its value, because an update changes only the labels`,
+  );
+  return buildUpdateResponse([...warnings, ...ignored]);
 }
 
 function normalizeSpec({ Name = "", Driver, Templating, ...spec }: InputSpec): SecretSpec {

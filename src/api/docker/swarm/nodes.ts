@@ -9,7 +9,8 @@ import {
 import type { WriteHandler } from "./call.ts";
 import {
   buildResponse,
-  decodeRequestBody,
+  buildUpdateResponse,
+  decodeBodyWithWarnings,
   EMPTY_OK_RESPONSE,
   type ReadContext,
   type ReadHandler,
@@ -94,7 +95,7 @@ export const inspectNode: ReadHandler = async (call) =>
 
 /** `POST /nodes/{id}/update` */
 export const updateNode: WriteHandler = async (call) => {
-  const input = decodeRequestBody(call, nodeSpec);
+  const { value: input, warnings } = decodeBodyWithWarnings(call, nodeSpec);
   const version = parseVersionParam(call, "node");
   const spec: NodeSpec = {
     ...input,
@@ -102,7 +103,7 @@ export const updateNode: WriteHandler = async (call) => {
     Availability: parseEnum(AVAILABILITIES, input.Availability, "Availability"),
   };
   await call.control("Node.Update", { target: call.id, version, spec });
-  return EMPTY_OK_RESPONSE;
+  return buildUpdateResponse(warnings);
 };
 
 function parseEnum<W extends string>(

@@ -2,9 +2,9 @@ import type { SwarmSpec } from "../../../model/index.ts";
 import { ControlError } from "../../../model/index.ts";
 import { badRequest, DEFAULT_SWARM_SPEC } from "../../../orchestrator/index.ts";
 import type { Decoded } from "./shapes/go-schema.ts";
-import type { swarmSpec } from "./shapes/objects.ts";
+import type { swarmUpdate } from "./shapes/objects.ts";
 
-type SwarmSpecInput = Decoded<typeof swarmSpec>;
+type SwarmSpecInput = Decoded<typeof swarmUpdate>;
 
 /**
  * Converts a swarm spec and fills in defaults. Missing or zero fields are reset to the default,

@@ -1,12 +1,23 @@
 import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
-import { isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { ClusterRow } from "../../../model/index.ts";
-import { badRequest, getManagers, listRows, requireCluster } from "../../../orchestrator/index.ts";
+import {
+  badRequest,
+  getManagers,
+  listIgnoredSwarmSettings,
+  listRows,
+  requireCluster,
+} from "../../../orchestrator/index.ts";
 import type { WriteContext, WriteHandler } from "./call.ts";
-import { buildResponse, decodeRequestBody, EMPTY_OK_RESPONSE, type ReadHandler } from "./call.ts";
+import {
+  buildResponse,
+  buildUpdateResponse,
+  decodeBodyWithWarnings,
+  EMPTY_OK_RESPONSE,
+  type ReadHandler,
+} from "./call.ts";
 import { serializeObjectMeta } from "./json/common.ts";
 import { parseBool, parseVersionParam } from "./query.ts";
-import { swarmSpec } from "./shapes/objects.ts";
+import { swarmUpdate } from "./shapes/objects.ts";
 import { normalizeSwarmSpec } from "./swarm-spec.ts";
 
 /** `GET /swarm` */
@@ -42,18 +53,17 @@ const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. Thi
 
 /** `POST /swarm/update` */
 export const updateSwarm: WriteHandler = async (call) => {
-  const input = decodeRequestBody(call, swarmSpec);
-  await call.control("Cluster.Update", {
-    version: parseVersionParam(call, "swarm"),
-    rotate: {
-      workerToken: parseFlag(call, "rotateWorkerToken"),
-      managerToken: parseFlag(call, "rotateManagerToken"),
-      unlockKey: parseFlag(call, "rotateManagerUnlockKey"),
-    },
-    spec: normalizeSwarmSpec(input),
-    unlockKey: parseNewUnlockKey(call),
-  });
-  return EMPTY_OK_RESPONSE;
+  const { value: input, warnings } = decodeBodyWithWarnings(call, swarmUpdate);
+  const version = parseVersionParam(call, "swarm");
+  const rotate = {
+    workerToken: parseFlag(call, "rotateWorkerToken"),
+    managerToken: parseFlag(call, "rotateManagerToken"),
+    unlockKey: parseFlag(call, "rotateManagerUnlockKey"),
+  };
+  const spec = normalizeSwarmSpec(input);
+  const unlockKey = parseNewUnlockKey(input.NewUnlockKey);
+  await call.control("Cluster.Update", { version, rotate, spec, unlockKey });
+  return buildUpdateResponse([...warnings, ...listIgnoredSwarmSettings(spec)]);
 };
 
 /** Handles `POST /swarm/restrict?enabled=BOOL`, which turns restricted administration on or off. */
@@ -66,12 +76,9 @@ export const restrictSwarm: WriteHandler = async ({ query, control }) => {
 };
 
 /** Returns the key in the Kvorum-specific request field `NewUnlockKey` as base64, if it is set. */
-function parseNewUnlockKey({ request }: WriteContext): string | undefined {
-  const body = request.body as JsonValue | undefined;
-  const proposed = isJsonObject(body) ? body["NewUnlockKey"] : undefined;
+function parseNewUnlockKey(proposed: string | undefined): string | undefined {
   if (proposed === undefined) return undefined;
-  const encoded =
-    typeof proposed === "string" ? /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1] : undefined;
+  const encoded = /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1];
   if (encoded === undefined)
     throw badRequest(
       "invalid NewUnlockKey: expected SWMKEY-1- followed by 32 bytes in unpadded base64",

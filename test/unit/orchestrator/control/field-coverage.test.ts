@@ -136,6 +136,7 @@ const FIELDS: Readonly<Record<Outcome, readonly Json[]>> = {
   warned: [
     bind({ ReadOnlyNonRecursive: true }),
     mount("bind", { Source: "/srv", Consistency: "cached" }),
+    task({ Networks: [{ Target: "NETWORK", GwPriority: 1 }] }),
     task({ PluginSpec: { name: "a" } }),
     task({ NetworkAttachmentSpec: { ContainerID: "a" } }),
   ],

@@ -1,10 +1,12 @@
 import { type EngineResponse, isPredefinedNetwork } from "../../../../model/index.ts";
 import { listRows, requireNetwork } from "../../../../orchestrator/index.ts";
+import { isOlderApiVersion } from "../api-version.ts";
 import { buildResponse, type ReadContext, type ReadHandler } from "../call.ts";
 import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
 import { serializeNetwork } from "../json/network.ts";
 import { parseBool, parseStrictFlag } from "../query.ts";
 import { serializeNetworkPeers } from "./peers.ts";
+import { serializeNetworkStatus } from "./status.ts";
 
 const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
 
@@ -38,6 +40,9 @@ export const inspectNetwork: ReadHandler = (call) => {
   const network = requireNetwork(call.view, call.id);
   return buildResponse(200, {
     ...serializeNetwork(network, call.request.version),
+    ...(!isOlderApiVersion(call.request.version, "1.52") && {
+      Status: serializeNetworkStatus(call.view, network),
+    }),
     ...serializeNetworkPeers(call.view, network, parseStrictFlag(call, "verbose")),
   });
 };

@@ -21,7 +21,10 @@ export const createNetwork: WriteHandler = async (call) => {
     throw new SwarmApiError(403, "cannot downgrade network scope for overlay networks");
   if (input.EnableIPv4 === false) throw badRequest("IPv4 cannot be disabled on a swarm network");
   const { id, warnings } = await call.control("Network.Create", { spec: toNetworkSpec(input) });
-  const ignored = input.ConfigOnly ? [CONFIG_ONLY_WARNING] : [];
+  const ignored = [
+    ...(input.ConfigOnly ? [CONFIG_ONLY_WARNING] : []),
+    ...(["", "swarm"].includes(input.Scope) ? [] : ['Scope is ignored; the scope is "swarm"']),
+  ];
   return buildResponse(201, { Id: id, Warning: [...unknown, ...warnings, ...ignored].join(". ") });
 };
 

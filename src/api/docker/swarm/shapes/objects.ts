@@ -69,8 +69,10 @@ export const networkCreate = goStruct("types.NetworkCreateRequest", {
   Labels: alwaysEmitted(labels),
 });
 
-export const swarmSpec = goStruct("swarm.Spec", {
+/** The swarm spec, and the Kvorum-specific field `NewUnlockKey`. */
+export const swarmUpdate = goStruct("swarm.Spec", {
   ...annotations,
+  NewUnlockKey: optionalField(goString()),
   Orchestration: alwaysEmitted(
     goStruct("swarm.OrchestrationConfig", {
       TaskHistoryRetentionLimit: optionalField(goInteger("int64")),

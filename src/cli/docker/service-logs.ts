@@ -2,6 +2,7 @@ import { FrameReader } from "../../lib/docker-client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { parseLogTime } from "./log-time.ts";
 
 /**
  * Matches the node, service and task IDs that prefix a log line. They are displayed as
@@ -47,7 +48,7 @@ export const serviceLogs: DockerCommand = {
       details: 1,
       follow: Number(flags.bool("follow")),
       timestamps: Number(flags.bool("timestamps")),
-      since: flags.string("since"),
+      since: parseLogTime("since", flags.string("since")),
       tail: flags.string("tail", "all"),
       ...(container !== "" && { container }),
     };

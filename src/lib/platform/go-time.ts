@@ -27,3 +27,8 @@ export function parseTime(text: string): number | undefined {
   const at = Date.parse(text);
   return Number.isNaN(at) ? undefined : at;
 }
+
+/** Parses `YYYY-MM-DDTHH:MM:SS` in the local time zone. Returns Unix milliseconds, or NaN. */
+export function parseLocalTime(text: string): number {
+  return Date.parse(text);
+}

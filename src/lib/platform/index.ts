@@ -22,7 +22,14 @@ export {
 } from "./dial/index.ts";
 export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { parseGoAddress } from "./go-address.ts";
-export { goJsonTime, goNanoTime, goTime, parseJsonTime, parseTime } from "./go-time.ts";
+export {
+  goJsonTime,
+  goNanoTime,
+  goTime,
+  parseJsonTime,
+  parseLocalTime,
+  parseTime,
+} from "./go-time.ts";
 export type * from "./host-interfaces.ts";
 export { httpDate } from "./http-date.ts";
 export type * from "./interfaces.ts";

@@ -223,4 +223,6 @@ export interface TaskOptions<Container> {
   readonly VolumeGroup?: number;
   readonly PidMode?: "host" | "task";
   readonly IpcMode?: "host";
+  /** With `none`, the task has only a loopback interface. */
+  readonly NetworkMode?: "none";
 }

@@ -92,6 +92,7 @@ export function getUnsupportedProcessOptions(task: TaskSpec): readonly string[] 
     ...processes.flatMap((spec) => Object.values(RULES).flatMap((rule) => rule(spec))),
     ...(processes.length < containers.length ? ["containers in the same task"] : []),
     ...(isSet(task.LogDriver) ? ["--log-driver or --log-opt"] : []),
+    ...(task.NetworkMode === "none" ? ["network_mode: none"] : []),
     ...(isSet(task.Volumes) ? ["volumes"] : []),
     ...((SwapBytes ?? MemorySwappiness) === undefined ? [] : ["swap settings"]),
   ];
@@ -109,7 +110,7 @@ function listUnsupportedPrivileges({
       ? ["privileges (--credential-spec, SELinux labels)"]
       : []),
     ...(isSet(Seccomp) && Seccomp?.Mode !== "unconfined" ? ["seccomp profiles"] : []),
-    ...(AppArmor?.Mode === "default" ? ["AppArmor profiles"] : []),
+    ...(AppArmor?.Mode === "default" || AppArmor?.Profile ? ["AppArmor profiles"] : []),
   ];
 }
 

@@ -153,7 +153,8 @@ export interface Privileges {
     readonly Mode?: "default" | "unconfined" | "custom";
     readonly Profile?: string;
   };
-  readonly AppArmor?: { readonly Mode?: "default" | "disabled" };
+  /** `Profile` names a profile that is loaded on the node, and replaces the engine's default. */
+  readonly AppArmor?: { readonly Mode?: "default" | "disabled"; readonly Profile?: string };
   readonly NoNewPrivileges?: boolean;
 }
 

@@ -12,6 +12,7 @@ const LEVEL_1_TASK_FIELDS = [
   "VolumeGroup",
   "PidMode",
   "IpcMode",
+  "NetworkMode",
 ] as const satisfies readonly (keyof TaskSpec)[];
 
 const LEVEL_1_CONTAINER_FIELDS = [

@@ -72,11 +72,12 @@ function isPrivilegedContainer(container: ContainerSpec): boolean {
   );
 }
 
-/** A custom seccomp profile or SELinux type can allow everything, so both count as unconfined. */
+/** A custom profile or SELinux type can allow everything, so it counts as unconfined. */
 function weakensConfinement({ Seccomp, AppArmor, SELinuxContext }: Privileges): boolean {
   return (
     (Seccomp?.Mode ?? "default") !== "default" ||
     AppArmor?.Mode === "disabled" ||
+    (AppArmor?.Profile ?? "") !== "" ||
     SELinuxContext?.Disable === true ||
     (SELinuxContext?.Type ?? "") !== ""
   );

@@ -124,6 +124,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "VolumeGroup",
     "PidMode",
     "IpcMode",
+    "NetworkMode",
     "Resources.SwapBytes",
     "Resources.MemorySwappiness",
     "Placement.NodeSelectors",

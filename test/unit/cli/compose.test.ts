@@ -113,6 +113,14 @@ describe("a compose file", () => {
     assert.equal(agent.requests.length, 0);
   });
 
+  it("is not removed by down --rmi, which names the alternative", async () => {
+    await using agent = await ScriptedAgent.start([]);
+    const { code, err } = await kvorum(["compose", "-p", "shop", "down", "--rmi", "all"], agent);
+    assert.equal(code, 1);
+    assert.match(err, /--rmi is not supported.*docker image prune/);
+    assert.equal(agent.requests.length, 0);
+  });
+
   it("deploys a stack through the Engine API if the agent has no workload API", async () => {
     mkdirSync(join(directory, "files"), { recursive: true });
     writeFixture("files/token.txt", "swordfish");

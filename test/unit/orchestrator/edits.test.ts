@@ -122,6 +122,7 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   VolumeGroup: 1,
   PidMode: "task",
   IpcMode: "host",
+  NetworkMode: "none",
 };
 /**
  * Sample harmless edits for each spec field. `Suspended` is excluded, as are the fields that cannot

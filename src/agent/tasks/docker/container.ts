@@ -121,7 +121,7 @@ function buildNamespaceConfig(
       DnsSearch: spec.DNSConfig?.Search,
       DnsOptions: spec.DNSConfig?.Options,
       ExtraHosts: spec.Hosts?.flatMap(extraHost),
-      NetworkMode: attachments.mode,
+      NetworkMode: task.spec.NetworkMode ?? attachments.mode,
       PortBindings: buildPortBindings(ports),
       ShmSize: spec.ShmSize || undefined,
       IpcMode: task.spec.IpcMode,

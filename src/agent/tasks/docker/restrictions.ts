@@ -16,7 +16,9 @@ export function checkRestrictions(task: TaskSpec, info: JsonObject): void {
   const unsupported = listContainers(task).flatMap(({ Privileges, Limits, CpuSet }) => [
     Privileges?.Seccomp?.Mode === "default" && !hasDefaultSeccomp && "a default seccomp profile",
     Privileges?.Seccomp?.Mode === "custom" && seccomp === undefined && "seccomp profiles",
-    Privileges?.AppArmor?.Mode === "default" && !findOption("apparmor") && "AppArmor",
+    (Privileges?.AppArmor?.Mode === "default" || Boolean(Privileges?.AppArmor?.Profile)) &&
+      !findOption("apparmor") &&
+      "AppArmor",
     Boolean(Limits?.MemoryBytes) && info["MemoryLimit"] === false && "memory limits",
     Boolean(Limits?.NanoCPUs) && info["CpuCfsQuota"] === false && "CPU limits",
     Boolean(Limits?.Pids) && info["PidsLimit"] === false && "process limits",
@@ -39,13 +41,14 @@ export function buildSecurityOptions({ Privileges }: ContainerSpec): readonly st
     level: context?.Level,
   };
   const profile = Buffer.from(Seccomp?.Profile ?? "", "base64").toString("utf8");
+  const appArmorProfile = AppArmor?.Mode === "disabled" ? "unconfined" : AppArmor?.Profile;
   const options = [
     ...(context?.Disable === true
       ? ["label=disable"]
       : Object.entries(labels).flatMap(([name, value]) => (value ? `label=${name}:${value}` : []))),
     ...(Seccomp?.Mode === "unconfined" ? ["seccomp=unconfined"] : []),
     ...(Seccomp?.Mode === "custom" ? [`seccomp=${profile}`] : []),
-    ...(AppArmor?.Mode === "disabled" ? ["apparmor=unconfined"] : []),
+    ...(appArmorProfile ? [`apparmor=${appArmorProfile}`] : []),
     ...(NoNewPrivileges === true ? ["no-new-privileges"] : []),
   ];
   return options.length === 0 ? undefined : options;

@@ -40,6 +40,7 @@ export function canUseSandbox(
     ports,
     Hostname,
     spec.Domain ?? "",
+    spec.NetworkMode ?? "",
     Hosts,
     Object.values(DNSConfig).flat(),
     Object.keys(Sysctls),

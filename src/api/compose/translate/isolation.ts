@@ -40,6 +40,7 @@ async function parseSecurityOption(
     return omitEmpty({ NoNewPrivileges: value !== "false" });
   if (name === "apparmor" && value === "unconfined") return { AppArmor: { Mode: "disabled" } };
   if (name === "apparmor" && value === "docker-default") return { AppArmor: { Mode: "default" } };
+  if (name === "apparmor" && value !== "") return { AppArmor: { Mode: "default", Profile: value } };
   if (name === "seccomp" && value === "unconfined") return { Seccomp: { Mode: "unconfined" } };
   if (name === "seccomp" && value === "builtin") return { Seccomp: { Mode: "default" } };
   if (name === "seccomp") {
@@ -58,14 +59,14 @@ async function parseSecurityOption(
   }
   throw createComposeError(
     at,
-    `not supported: ${name}=${value}; use no-new-privileges, seccomp, label or apparmor=unconfined`,
+    `not supported: ${name}=${value}; use no-new-privileges, seccomp, label or apparmor`,
   );
 }
 
 /** Translates the keys that select namespaces and the runtime, and reports unsupported values. */
 export function buildNamespaceModes(
   context: ServiceContext,
-): Pick<TaskSpec, "PidMode" | "IpcMode"> {
+): Pick<TaskSpec, "PidMode" | "IpcMode" | "NetworkMode"> {
   const { service, diagnostics } = context;
   const check = (
     key: "pid" | "ipc" | "cgroup" | "userns_mode" | "runtime",
@@ -87,5 +88,6 @@ export function buildNamespaceModes(
   return omitEmpty({
     PidMode: service.pid === "host" ? "host" : undefined,
     IpcMode: service.ipc === "host" ? "host" : undefined,
+    NetworkMode: service.network_mode === "none" ? "none" : undefined,
   });
 }

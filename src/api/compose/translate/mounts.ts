@@ -16,6 +16,11 @@ import {
 const DOCKER_SOCKET = "/var/run/docker.sock";
 /** The tmpfs options that Kvorum supports, including those that are always enabled. */
 const TMPFS_OPTIONS = ["ro", "size", "mode", "", "rw", "noexec", "nosuid", "nodev"];
+const UNSUPPORTED_TYPES = {
+  image: "an image cannot be mounted; use the type volume, bind or tmpfs",
+  cluster: "Kvorum has no CSI plugins; use the type volume with a volume driver or NFS options",
+  npipe: "named pipes exist only on Windows; use the type bind to mount a Unix socket",
+};
 
 export function buildMounts(context: ServiceContext): Mount[] {
   const { service } = context;
@@ -76,10 +81,7 @@ function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
     case "image":
     case "cluster":
     case "npipe":
-      throw createComposeError(
-        locate(mount, "type"),
-        "not supported: use the type volume, bind or tmpfs",
-      );
+      throw createComposeError(locate(mount, "type"), `not supported: ${UNSUPPORTED_TYPES[type]}`);
   }
 }
 

@@ -25,19 +25,21 @@ export function getNetworkName(project: Project, key: string): string {
   return toObjectName(getResourceName(project, key, definition));
 }
 
-/** Returns the predefined network that `network_mode` selects, if it applies. */
+/** Returns `none` or the predefined network that `network_mode` selects, if it applies. */
 function getNetworkMode({ project, service, diagnostics }: ServiceContext): string | undefined {
   const { network_mode: mode = "" } = service;
   const at = locate(service, "network_mode");
   if (mode === "" || mode === "default") return undefined;
-  if (mode === "none")
-    throw createComposeError(at, "not supported: use a network with internal: true instead");
-  if (project.dialect === "stack") {
+  // A stack applies `none` too, because it restricts the task.
+  if (project.dialect === "stack" && mode !== "none") {
     diagnostics.warn(at, "ignored: docker stack does not apply it, unlike docker compose");
     return undefined;
   }
-  if (!PREDEFINED_NETWORKS.includes(mode))
-    throw createComposeError(at, "not supported: use host or bridge, or list networks instead");
+  if (mode !== "none" && !PREDEFINED_NETWORKS.includes(mode))
+    throw createComposeError(
+      at,
+      "not supported: use host, bridge or none, or list networks instead",
+    );
   if (Object.keys(service.networks ?? {}).length > 0)
     throw createComposeError(at, "cannot be combined with networks");
   return mode;
@@ -53,7 +55,7 @@ export function getNetworkKeys(context: ServiceContext): readonly string[] {
 export function buildNetworkAttachments(context: ServiceContext): NetworkAttachmentConfig[] {
   const { project, key, service } = context;
   const mode = getNetworkMode(context);
-  if (mode !== undefined) return [{ Target: mode }];
+  if (mode !== undefined) return mode === "none" ? [] : [{ Target: mode }];
   const linkAliases = Object.values(project.allServices)
     .flatMap(({ links = [] }) => links.map((link) => link.split(":")))
     .flatMap(([target, alias]) => (target === key && alias !== undefined ? [alias] : []));

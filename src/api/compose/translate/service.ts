@@ -1,6 +1,6 @@
 import type { PortConfig, ServiceDependency, ServiceSpec, TaskSpec } from "../../../model/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
-import { getEntry } from "../schema/origins.ts";
+import { getEntry, locate } from "../schema/origins.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
 import {
   getServiceName,
@@ -79,7 +79,11 @@ async function buildTaskSpec(context: ServiceContext, names: DataNames): Promise
   };
 }
 
-function buildPorts({ service }: ServiceContext): PortConfig[] {
+function buildPorts({ service, diagnostics }: ServiceContext): PortConfig[] {
+  if (service.network_mode === "none" && (service.ports ?? []).length > 0) {
+    diagnostics.warn(locate(service, "ports"), "ignored: network_mode is none");
+    return [];
+  }
   return (service.ports ?? [])
     .toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0))
     .map(({ name, target, published, protocol, mode, host_ip: address }) => ({

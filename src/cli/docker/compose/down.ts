@@ -1,6 +1,7 @@
 import { pause } from "../../../api/client/index.ts";
 import { isProjectObject, planDown } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { DockerCommand } from "../command.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { POLL_INTERVAL_MS } from "./wait.ts";
@@ -26,6 +27,11 @@ export const composeDown: DockerCommand = {
       help: "Accepted for compatibility; all services of the project are removed",
     },
     {
+      name: "rmi",
+      kind: "string",
+      help: "Not supported; run `docker image prune --all` on the nodes instead",
+    },
+    {
       name: "timeout",
       short: "t",
       kind: "int",
@@ -35,6 +41,10 @@ export const composeDown: DockerCommand = {
   minArgs: 0,
   async run(call) {
     const { api, args, flags, terminal } = call;
+    if (flags.has("rmi"))
+      throw new BadRequestError(
+        "--rmi is not supported, because each node stores its own images. Nothing was removed. Run the command without --rmi, then `docker image rm` or `docker image prune --all` on the nodes",
+      );
     const { name, contents, services } = await readDeployedProject(call);
     const dryRun = flags.bool("dry-run");
     const request = planDown(name, contents, {

@@ -34,7 +34,8 @@ export async function applyThroughEngineApi(
 
 /** Throws if a service uses a field that the Docker Engine API would drop. */
 function checkExpressible({ Name, DependsOn, EndpointSpec, TaskTemplate }: ServiceSpec): void {
-  const { Platform, PullPolicy, CpuShares, CpuSet, Hooks } = TaskTemplate.ContainerSpec ?? {};
+  const { Platform, PullPolicy, CpuShares, CpuSet, Hooks, Privileges } =
+    TaskTemplate.ContainerSpec ?? {};
   const [key] =
     Object.entries({
       depends_on: DependsOn,
@@ -43,6 +44,8 @@ function checkExpressible({ Name, DependsOn, EndpointSpec, TaskTemplate }: Servi
       pull_policy: PullPolicy,
       cpu_shares: CpuShares,
       cpuset: CpuSet,
+      network_mode: TaskTemplate.NetworkMode,
+      "an AppArmor profile": Privileges?.AppArmor?.Profile,
       "lifecycle hooks": Hooks ?? TaskTemplate.InitContainers,
     }).find(([, value]) => value !== undefined) ?? [];
   if (key !== undefined)

@@ -1,11 +1,16 @@
 import { FrameReader } from "../../../lib/docker-client/index.ts";
+import { realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { ServiceRow } from "../../../model/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
+import { parseLogTime } from "../log-time.ts";
 import { LOG_PREFIX, SYSTEM_ERROR_STREAM } from "../service-logs.ts";
 import { getServiceKey, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { readNamespace } from "./workload-api.ts";
+
+/** How long to keep following after `--until`, for lines that are still in transit. */
+const LATE_LINES_MS = 1000;
 
 export const LOG_FORMAT_FLAGS: readonly DockerFlag[] = [
   { name: "no-log-prefix", kind: "bool", help: "Do not prefix lines with the replica's name" },
@@ -32,20 +37,38 @@ export const composeLogs: DockerCommand = {
       help: "Number of lines to show from the end of each log",
     },
     { name: "timestamps", short: "t", kind: "bool", help: "Show timestamps" },
+    {
+      name: "until",
+      kind: "string",
+      help: "Show logs before a timestamp, or a duration such as 42m",
+    },
     ...LOG_FORMAT_FLAGS,
   ],
   hasRawOutput: true,
   minArgs: 0,
   async run(call) {
+    const { flags } = call;
+    const since = parseLogTime("since", flags.string("since"));
+    const until = parseLogTime("until", flags.string("until"));
+    const remainingMs = until === "" ? undefined : Number(until) * 1000 - realClock.wall();
+    const follow = flags.bool("follow") && (remainingMs === undefined || remainingMs > 0);
     const { name, services } = await readDeployedProject(call);
-    return (await printProjectLogs(call, name, services, { follow: call.flags.bool("follow") }))
-      ? 0
-      : 1;
+    // The server follows a service's future tasks indefinitely, so the client ends the stream.
+    const stop = new AbortController();
+    using _timer =
+      follow && remainingMs !== undefined
+        ? realClock.after(remainingMs + LATE_LINES_MS, () => stop.abort())
+        : undefined;
+    const options = { follow, since, until, signal: stop.signal };
+    return (await printProjectLogs(call, name, services, options)) ? 0 : 1;
   },
 };
 
 interface LogOptions {
   readonly follow: boolean;
+  /** The time range in Unix seconds. An empty string sets no limit. */
+  readonly since?: string;
+  readonly until?: string;
   readonly signal?: AbortSignal;
 }
 
@@ -91,7 +114,7 @@ export async function printProjectLogs(
 async function* readLogLines(
   { api, flags }: DockerCommandContext,
   { id }: ServiceRow,
-  { follow, signal }: LogOptions,
+  { follow, since = "", until = "", signal }: LogOptions,
 ): AsyncGenerator<string> {
   const query = {
     stdout: 1,
@@ -99,7 +122,8 @@ async function* readLogLines(
     details: 1,
     follow: Number(follow),
     timestamps: Number(flags.bool("timestamps")),
-    since: flags.string("since"),
+    since,
+    ...(until !== "" && { until }),
     tail: flags.string("tail", "all"),
   };
   const message = await api.open(`/services/${id}/logs`, query, signal);

@@ -76,7 +76,9 @@ const privileges = record<Privileges>({
   Seccomp: optional(
     record({ Mode: optional(oneOf("default", "unconfined", "custom")), Profile: optionalText }),
   ),
-  AppArmor: optional(record({ Mode: optional(oneOf("default", "disabled")) })),
+  AppArmor: optional(
+    record({ Mode: optional(oneOf("default", "disabled")), Profile: optionalText }),
+  ),
   NoNewPrivileges: optionalFlag,
 });
 

@@ -96,6 +96,7 @@ const taskSpec = record<TaskSpec>({
   VolumeGroup: optionalUint,
   PidMode: optional(oneOf("host", "task")),
   IpcMode: optional(oneOf("host")),
+  NetworkMode: optional(oneOf("none")),
 });
 
 const mode = record<ServiceMode>({

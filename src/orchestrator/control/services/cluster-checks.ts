@@ -1,5 +1,5 @@
 import { writeJson } from "../../../lib/util/json.ts";
-import type { ServiceSpec } from "../../../model/index.ts";
+import { type ContainerAction, listContainers, type ServiceSpec } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { badRequest, invalidSpecError, preconditionError } from "../errors.ts";
 import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
@@ -24,8 +24,15 @@ export function checkServiceSizeLimits(view: SwarmView, spec: ServiceSpec): void
     );
 }
 
-/** Rejects an explicit attachment to the ingress network, as SwarmKit does. */
+/**
+ * Rejects an explicit attachment to the ingress network, as SwarmKit does, and any use of the
+ * network by a task that has none.
+ */
 export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
+  if (spec.TaskTemplate.NetworkMode === "none" && needsNetwork(spec))
+    throw invalidSpecError(
+      'a service with the network mode "none" cannot have networks, ports, or HTTP, TCP or gRPC probes and hooks',
+    );
   for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
     const network = view.networks.get(Target);
     if (network?.spec.Ingress === true)
@@ -33,6 +40,18 @@ export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
         `Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`,
       );
   }
+}
+
+function needsNetwork({ TaskTemplate: task, EndpointSpec }: ServiceSpec): boolean {
+  const actions = listContainers(task).flatMap(({ Probes = {}, Hooks = {} }): ContainerAction[] => [
+    ...Object.values(Probes),
+    ...Object.values(Hooks).flat(),
+  ]);
+  return (
+    (task.Networks ?? []).length > 0 ||
+    (EndpointSpec?.Ports ?? []).length > 0 ||
+    actions.some(({ Http, Tcp, Grpc }) => (Http ?? Tcp ?? Grpc) !== undefined)
+  );
 }
 
 export function checkIngress(view: SwarmView, spec: ServiceSpec): void {

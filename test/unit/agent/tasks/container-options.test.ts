@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
 import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
 import { checkRestrictions, resolveUser } from "../../../../src/agent/tasks/docker/restrictions.ts";
+import { canUseSandbox } from "../../../../src/agent/tasks/docker/sandboxes.ts";
 import { expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
 import { getTaskFields } from "../../../../src/agent/tasks/task-data.ts";
 import type { ContainerSpec, NodeDescription } from "../../../../src/model/index.ts";
@@ -50,6 +51,19 @@ describe("the engine's container settings", () => {
       Ulimits: [],
       Mounts: [],
     });
+  });
+
+  it("disable the network and select an AppArmor profile", () => {
+    const spec: ContainerSpec = { Privileges: { AppArmor: { Mode: "default", Profile: "web" } } };
+    const row = supervisedTask({ NetworkMode: "none", ContainerSpec: spec });
+    const attachments = { mode: undefined, endpoints: [], nameServers: undefined };
+    const config = buildContainerConfig(
+      { task: row, assigned: NOTHING },
+      { spec, mounts: { Mounts: [] }, attachments },
+    );
+    assert.match(JSON.stringify(config), /"SecurityOpt":\["apparmor=web"\].*"NetworkMode":"none"/);
+    assert.equal(canUseSandbox(row, spec), false);
+    assert.throws(() => checkRestrictions(row.spec, {}), /does not support AppArmor/);
   });
 
   it("are rejected if the engine would ignore a restriction of any container", () => {

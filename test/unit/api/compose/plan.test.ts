@@ -29,6 +29,26 @@ describe("translation", () => {
       assert.equal(UpdateConfig?.Order ?? "stop-first", order);
     });
 
+  for (const read of [readCompose, readStack]) {
+    it(`applies network_mode: none and an AppArmor profile in ${read.name}`, async () => {
+      const workload = await read(
+        app("network_mode: none", "security_opt: ['apparmor:web']", "ports: ['80:80']"),
+      );
+      const { TaskTemplate: task, EndpointSpec } = getSpec(workload);
+      assert.deepEqual([task.NetworkMode, task.Networks, EndpointSpec], ["none", [], {}]);
+      assert.deepEqual(workload.networks, []);
+      assert.equal(task.ContainerSpec?.Privileges?.AppArmor?.Profile, "web");
+      assert.match(getWarnings(workload), /:6: .*ports: ignored: network_mode is none/);
+    });
+
+    it(`refuses cluster and npipe mounts with an alternative in ${read.name}`, async () => {
+      for (const [type, advice] of Object.entries({ cluster: "volume", npipe: "bind" }))
+        await assert.rejects(read(app(`volumes: [{ type: ${type}, source: a, target: /a }]`)), {
+          message: new RegExp(`:4: .*not supported: .*use the type ${advice}`),
+        });
+    });
+  }
+
   it("turns links and container_name into aliases, and links into dependencies", async () => {
     const workload = await readCompose(
       `${app("links: ['mysql:db']")}  mysql: { image: m, container_name: sql }`,

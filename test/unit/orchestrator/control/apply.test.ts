@@ -160,6 +160,22 @@ describe("Workload.Apply", () => {
     assert.deepEqual(await apply(swarm, { remove }), ["remove web", "remove password"]);
   });
 
+  it("accepts a task without a network only if nothing in it needs one", async () => {
+    await using swarm = await createSwarm();
+    const none = { NetworkMode: "none" };
+    const hook = { Hooks: { PreStop: [{ Tcp: { Port: 80 } }] } };
+    for (const spec of [
+      service("a", {}, { ...none, Networks: [{ Target: "back" }] }),
+      service("a", {}, none, { EndpointSpec: { Ports: [{ TargetPort: 80 }] } }),
+      service("a", hook, none),
+      service("a", { Image: "process", Command: ["true"] }, none),
+    ]) {
+      const request = { networks: PROJECT.networks, services: [spec] };
+      await assert.rejects(apply(swarm, request), /network.mode:? "?none/);
+    }
+    assert.deepEqual(await apply(swarm, { services: [service("a", {}, none)] }), ["create a"]);
+  });
+
   it("requires the host ACL rule whenever any container requests a host privilege", async () => {
     await using swarm = await createSwarm();
     const deny = (): void => {
@@ -171,6 +187,7 @@ describe("Workload.Apply", () => {
       service("a", { Devices: [{ Source: "/dev/null", Target: "/dev/x", Permissions: "r" }] }),
       service("a", { Privileges: { Seccomp: { Mode: "unconfined" } } }),
       service("a", { Privileges: { AppArmor: { Mode: "disabled" } } }),
+      service("a", { Privileges: { AppArmor: { Mode: "default", Profile: "any" } } }),
       service("a", {}, { PidMode: "host" }),
       service("a", {}, { IpcMode: "host" }),
       service("a", { Name: "a" }, { Sidecars: binds }),

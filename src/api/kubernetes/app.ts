@@ -44,18 +44,30 @@ export function createApp(options: KubernetesApiOptions): Koa {
     const warnings: string[] = [];
     try {
       const body = await handle(http, { options, watches, warnings });
-      if (body !== undefined) http.body = body;
+      if (body !== undefined) setBody(http, body);
     } catch (error) {
       const status = toStatus(error, logger);
       if (http.headerSent) http.res.destroy();
       http.respond = !http.headerSent;
       http.status = status.code;
-      http.body = status;
+      setBody(http, status);
       // Discards the rest of the body, so that the client gets to read the response.
       http.req.resume();
     }
     if (warnings.length > 0) http.set("Warning", formatWarnings(warnings));
   });
+}
+
+/**
+ * Sets the response body, encoding an object as JSON. Koa would first compare the object with the
+ * global `Response`, which loads Node's fetch implementation and costs several megabytes.
+ */
+function setBody(http: Context, body: unknown): void {
+  if (typeof body === "string" || Buffer.isBuffer(body)) http.body = body;
+  else {
+    if (!http.type.includes("json")) http.type = "json";
+    http.body = JSON.stringify(body);
+  }
 }
 
 interface HandlerDeps {

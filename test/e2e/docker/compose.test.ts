@@ -107,6 +107,64 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
     await until("the volume is deleted", async () => (await listVolumes()) === "", 60_000);
   });
 
+  it("runs a project with links, a container name and a build", async (t) => {
+    if (missingForExample !== undefined) return cannotRun(t, missingForExample);
+    const serve = (text: string) => ({
+      image: "base:1",
+      pull_policy: "never",
+      command: ["sh", "-c", `echo ${text} > /tmp/index.html; exec httpd -f -h /tmp`],
+      stop_grace_period: "1s",
+    });
+    const script = "until wget -qO- http://db && wget -qO- http://Nginx; do sleep 1; done";
+    writeFileSync(join(project, "Dockerfile"), `FROM base:1\nCMD ${script}; exec sleep 1000\n`);
+    const linked = {
+      mysql: serve("from-mysql"),
+      Nginx: { ...serve("from-nginx"), ports: ["80:80"] },
+      myapp: {
+        container_name: "myapp",
+        build: ".",
+        image: "myimages",
+        depends_on: ["mysql"],
+        links: ["mysql:db", "Nginx:Nginx"],
+        stop_grace_period: "1s",
+      },
+    };
+    writeFileSync(join(project, "linked.yaml"), JSON.stringify({ services: linked }));
+    const run = (...args: readonly string[]) => compose("-p", "linked", "-f", "linked.yaml", ...args);
+    await run("up", "--build", "-d");
+    await until(
+      "the application reaches both links",
+      async () => /from-mysql.*from-nginx/s.test(await run("logs", "--since", "1h", "myapp")),
+      120_000,
+    );
+    assert.equal(await run("logs", "--until", "1h", "myapp"), "");
+    assert.match(await run("logs", "--follow", "--until", "0s", "myapp"), /from-nginx/);
+    await run("down");
+  });
+
+  it("gives a task with network_mode: none only a loopback interface", async (t) => {
+    if (missingForExample !== undefined) return cannotRun(t, missingForExample);
+    const tool = {
+      image: "base:1",
+      pull_policy: "never",
+      network_mode: "none",
+      command: ["sh", "-c", "cat /proc/net/dev; echo end; exec sleep 1000"],
+      stop_grace_period: "1s",
+    };
+    // A hook makes the task supervised, so that a sandbox owns its network namespace.
+    const isolated = { tool, hooked: { ...tool, post_start: [{ command: "true" }] } };
+    writeFileSync(join(project, "none.yaml"), JSON.stringify({ services: isolated }));
+    const run = (...args: readonly string[]) => compose("-p", "none", "-f", "none.yaml", ...args);
+    await run("up", "--wait");
+    for (const key of Object.keys(isolated)) {
+      await until(`${key} has printed`, async () => /end/.test(await run("logs", key)), 60_000);
+      const interfaces = await run("logs", key);
+      assert.match(interfaces, /\blo:/);
+      assert.doesNotMatch(interfaces, /\beth\d+:/);
+    }
+    await run("down");
+  });
+
   it("pins a built image that is in no registry to the local node", async (t) => {
     if (missingForExample !== undefined) return cannotRun(t, missingForExample);
     const build = (text: string): void =>

@@ -130,7 +130,8 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
       },
     };
     writeFileSync(join(project, "linked.yaml"), JSON.stringify({ services: linked }));
-    const run = (...args: readonly string[]) => compose("-p", "linked", "-f", "linked.yaml", ...args);
+    const run = (...args: readonly string[]) =>
+      compose("-p", "linked", "-f", "linked.yaml", ...args);
     await run("up", "--build", "-d");
     await until(
       "the application reaches both links",

@@ -109,7 +109,7 @@ if (page !== undefined) {
   // Also runs after a signal or an uncaught error, so that an interrupted run keeps its results.
   process.once("exit", () => page.write());
 }
-/** The results so far, by the name of the program that Kvorum is compared with. */
+/** The results collected so far, keyed by the name of the program that Kvorum is compared with. */
 const resultsByPeer = new Map<string | undefined, readonly BenchResult[]>();
 {
   using loader = new Loader();

@@ -60,7 +60,10 @@ function takeLock() {
   }
 }
 
-/** Tries to create a hard link, so that the lock file appears atomically with the PID in it. */
+/**
+ * Creates a hard link, and returns false if the target exists. Linking creates the lock file
+ * atomically, with the PID already written.
+ */
 function linked(from, to) {
   try {
     linkSync(from, to);

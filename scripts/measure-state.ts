@@ -31,8 +31,8 @@ function getKey(n: number): ByteString {
   return `bench/${String((n * 7_919) % KEYS).padStart(7, "0")}` as ByteString;
 }
 /**
- * Encodes a registration: 2,000 nodes with ten services and checks each. The second pass makes all
- * checks critical.
+ * Encodes the nth catalog registration. The registrations cover 2,000 nodes, each with ten services
+ * and ten checks. From n = 20,000 on, they repeat with critical checks.
  */
 function registration(n: number): Uint8Array {
   const node = `n${n % 2_000}`;

@@ -10,8 +10,8 @@ import { recordGroup } from "../test/unit/api/dns/recording.ts";
 import { GROUPS } from "../test/unit/api/dns/tables.ts";
 
 /**
- * Queries that may get no response: truncated packets, responses, and records that Consul cannot
- * encode.
+ * Matches the queries that a server may ignore: truncated packets, packets with the response flag
+ * set, and queries for records that Consul cannot encode.
  */
 const SILENT = /^raw (00|00010100|00018100.*)$|longmeta/;
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));

@@ -60,7 +60,8 @@ async function retryFailedJobs(): Promise<void> {
     console.log(`Retrying ${first.job.name}`);
     const [second = first] = await runJobs([first.job], 1);
     results[at] = second;
-    // The run has failed, so further retries would only delay the report.
+    // Stop retrying if a job fails twice. The run has then failed, and more retries would only
+    // delay the report.
     if (select([second], "failed").length > 0) return;
     flaky.push(...failures.map(({ name }) => `${first.job.name}: ${name}`));
   }

@@ -7,7 +7,9 @@ import type { BenchResults } from "./results.ts";
 export const ETCD_COLUMN = 2;
 
 export interface Contestant {
-  /** Column index: 0 for Kvorum, 1 for the peer. */
+  /**
+   * The program's column in the results table: 0 for Kvorum, 1 for the program it is compared with.
+   */
   readonly at: number;
   readonly name: string;
   readonly program: string;
@@ -52,7 +54,7 @@ const CONFIG = {
  */
 const PAGE_CONFIG = { limits: CONFIG.limits, performance: undefined, autopilot: undefined };
 
-/** Starts one cluster per contestant, calls `use`, then stops the clusters. */
+/** Starts one cluster for each program under test, calls `use`, and then stops the clusters. */
 export async function withClusters(
   bench: BenchContext,
   options: Pick<ClusterOptions, "servers" | "config">,
@@ -80,7 +82,10 @@ export async function withClusters(
   }
 }
 
-/** Runs the callback for each contestant in each round, reversing the order every other round. */
+/**
+ * Runs the callback for each program under test in each round. The order of the programs is
+ * reversed every other round.
+ */
 export async function alternate<T>(
   rounds: number,
   contestants: readonly T[],

@@ -164,7 +164,8 @@ export function etcdStreamed(
     "content-type": "application/grpc",
     te: "trailers",
   });
-  // gRPC message header, then WatchRequest { create_request { key } }. Both are field 1.
+  // Encode the gRPC message header, followed by WatchRequest { create_request { key } }.
+  // `create_request` and `key` both have protobuf field number 1.
   const create = Buffer.from([
     0,
     0,

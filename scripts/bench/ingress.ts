@@ -17,7 +17,10 @@ import { alternate, type BenchContext } from "./contestants.ts";
 import type { LoadJob, LoadResult } from "./load.ts";
 
 const CONNECTIONS = 64;
-/** Node.js optimizes code after a number of calls, so the warm-up is not measured in time. */
+/**
+ * The warm-up is a number of requests rather than a duration, because Node.js optimizes code based
+ * on call counts.
+ */
 const WARM_UP_REQUESTS = 20_000;
 const PROTOCOLS = ["HTTP", "HTTPS"] as const;
 type Protocol = (typeof PROTOCOLS)[number];
@@ -53,8 +56,8 @@ interface ProxyHost {
 }
 
 /**
- * Measures the ingress proxy of a dev agent beside Traefik. Both forward the same keep-alive
- * requests to the same backend, and the CPU time is that of the proxy's whole process.
+ * Compares the ingress proxy of a dev agent with Traefik. Both proxies forward the same keep-alive
+ * requests to the same backend. CPU time is measured for each proxy's whole process.
  */
 export async function benchIngress(bench: BenchContext): Promise<void> {
   const missing = findMissingNetworkRequirement();

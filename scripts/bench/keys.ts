@@ -45,7 +45,10 @@ interface Store {
   /** Returns the leader's address. */
   readonly leader: () => Promise<string>;
   readonly operations: Operations;
-  /** Returns the watch scenario, or `undefined` if watchers cannot share a stream. */
+  /**
+   * Returns the scenario for the watch benchmark. Returns `undefined` if `onOneStream` is set and
+   * the store cannot multiplex watches on one stream.
+   */
   readonly news: (onOneStream: boolean) => Promise<WatchScenario | undefined>;
   /** Returns a function that acquires the lock and resolves with a release function. */
   readonly locker: () => Promise<() => Promise<() => Promise<void>>>;

@@ -9,8 +9,8 @@ export interface LoadJob {
   readonly port?: number;
   readonly useTls?: boolean;
   /**
-   * `path` repeats one read. `requests` holds raw base64 requests that are distributed across the
-   * connections.
+   * The operation to repeat. With `path`, every request reads that path. With `requests`, the
+   * base64-encoded raw requests are distributed across the connections.
    */
   readonly operation:
     | "put"

@@ -29,9 +29,9 @@ interface Task {
 }
 
 /**
- * Counts failed requests to a published port during service changes and task and node failures.
- * Clients open one connection per request to the surviving nodes. Only Kvorum is measured, because
- * no peer supports this without IPVS.
+ * Counts failed requests to a published port during service updates, task failures and node
+ * failures. Clients send requests to the surviving nodes, each on a new connection. Only Kvorum is
+ * measured, because the alternatives require IPVS.
  */
 export async function benchLostRequests({ figures }: BenchContext): Promise<void> {
   await using cluster = await Cluster.form({ servers: 3, config: CONFIG });

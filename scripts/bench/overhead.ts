@@ -18,9 +18,9 @@ export interface Variant {
 }
 
 /**
- * Measures the overhead of a feature for one round. The variants take turns in short runs, and each
- * run is compared with the adjacent run of the first variant. Start new servers for each round,
- * because one process can be consistently a few percent faster than an identical one.
+ * Measures the overhead of a feature for one round. The variants alternate in short runs, and the
+ * first variant is the baseline. The caller should start new servers for each round, because a
+ * process can be consistently a few percent faster than an identical one.
  */
 export async function measureOverhead(
   { seconds, loader, figures }: BenchContext,

@@ -15,7 +15,7 @@ export const SECTION_PEERS: Readonly<Record<string, string>> = {
   kubernetes: "Kubernetes",
 };
 
-/** Collects values by name while rounds of the contestants alternate. */
+/** Collects the measurements of each program by name, over all rounds. */
 export class BenchResults {
   readonly #figures = new Map<
     string,
@@ -27,8 +27,8 @@ export class BenchResults {
   >();
 
   /**
-   * Records one measured value. `contestant` is 0 for Kvorum, 1 for the section's peer and
-   * 2 for etcd.
+   * Records one measured value. `contestant` selects the column: 0 for Kvorum, 1 for the program it
+   * is compared with, and 2 for etcd.
    */
   add(
     contestant: number,

@@ -86,7 +86,7 @@ export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[
     return paths;
   }
 
-  // Allow reuse of ports in TIME_WAIT, which by default applies only to loopback connections.
+  // Enable reuse of TIME_WAIT ports for all connections, because the default covers only loopback.
   // Otherwise the proxies would spend most of their time searching for a free port.
   for (const host of [agent, proxy]) runOn(host, "echo 1 > /proc/sys/net/ipv4/tcp_tw_reuse");
   for (const host of [kernel, bare]) runOn(host, "echo 1 > /proc/sys/net/ipv4/ip_forward");

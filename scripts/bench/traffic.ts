@@ -35,10 +35,10 @@ const KINDS = [
 type Measured = Readonly<Record<(typeof KINDS)[number]["kind"], number>>;
 
 /**
- * Benchmarks access to a web server on one machine. Direct access is the baseline for a published
- * port (on each data path), HAProxy in TCP mode and plain iptables rules. Reports ratios and the
- * proxy's CPU time, which is insensitive to background load. Also measures the cost of loading
- * 10,000 tasks into a node. Runs for Kvorum only.
+ * Compares direct access to a web server with access through a published port, HAProxy in TCP mode
+ * and plain iptables rules. Reports the ratios and each proxy's CPU time, which is insensitive to
+ * background load. Also measures the cost of loading a routing table of 10,000 tasks. Runs for
+ * Kvorum only.
  */
 export async function benchTraffic(bench: BenchContext): Promise<void> {
   const { figures, rounds } = bench;
@@ -58,7 +58,10 @@ export async function benchTraffic(bench: BenchContext): Promise<void> {
   await measureRoutingTable(`${await freeLoopback()}.1`, figures);
 }
 
-/** Compares each path with the direct path and with its baseline, within one round. */
+/**
+ * Records the ratio of each network path's results to those of direct access and of the path's
+ * baseline, for one round.
+ */
 function addRatios(results: ReadonlyMap<BenchPath, Measured>, figures: BenchResults): void {
   const [direct] = results.keys();
   for (const [way, measured] of results) {

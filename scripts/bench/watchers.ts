@@ -4,12 +4,15 @@ import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 
-/** Sampling interval, and the CPU time per interval below which the servers count as idle. */
+/**
+ * The interval for sampling CPU time. The servers count as idle if they use less than `QUIET_MS` of
+ * CPU time in one interval.
+ */
 const SAMPLE_MS = 250;
 const QUIET_MS = 40;
 const TIMEOUT_MS = 30_000;
 
-/** A change and the watchers that wait for it. */
+/** A benchmark scenario in which many watchers wait for a single change. */
 export interface WatchScenario {
   readonly watchers: number;
   /** Starts the watchers, calling the callback for each notification. Returns a cancel function. */

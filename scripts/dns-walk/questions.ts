@@ -160,7 +160,7 @@ function corruptPacket(rng: Rng, packet: Buffer): string {
     rng.below(3) === 0 ? packet.subarray(0, 2 + rng.below(packet.length - 1)) : packet,
   );
   for (let flips = rng.below(4); flips > 0; flips--)
-    // The test recursor can only decode ASCII.
+    // Use only byte values below 128, because the test recursor can only decode ASCII.
     bytes[2 + rng.below(bytes.length - 2)] = rng.below(128);
   if (bytes.length > 2) bytes[2] = (bytes[2] ?? 0) & 0x7f;
   const more =

@@ -5,7 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Job } from "./jobs.ts";
 
-/** Ends a job that hangs. Far above the time that any job needs, even on a busy machine. */
+/**
+ * The timeout after which a job is considered hung. It is much longer than any job needs, even on a
+ * busy machine.
+ */
 const JOB_TIMEOUT_MS = 20 * 60_000;
 /** Time for the exit handlers of a timed-out job to stop the programs that it started. */
 const KILL_DELAY_MS = 30_000;

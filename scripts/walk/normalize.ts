@@ -49,17 +49,17 @@ function sortDeep(value: unknown): unknown {
   );
 }
 
-/**
- * The Raft index that each of the two servers returned at the same position in the request
- * sequence.
- */
+/** The Raft indexes that the two servers returned for the same request. */
 export interface IndexPair {
   readonly step: number;
   readonly ours: number;
   readonly theirs: number;
 }
 
-/** Returns the first two positions whose indexes are ordered differently on the two servers. */
+/**
+ * Returns the first two requests whose Raft indexes are ordered differently on the two servers, or
+ * `undefined` if the order always matches.
+ */
 export function findOrderMismatch(
   pairs: readonly IndexPair[],
 ): readonly [IndexPair, IndexPair] | undefined {

@@ -25,7 +25,8 @@ export const kubeconfigCommand: Command = {
   ],
   run: (flags, terminal) =>
     withApiClient(
-      // The namespace is that of Kubernetes. The client would reject it as a Consul namespace.
+      // Hide the namespace flag from the API client. It names a Kubernetes namespace, but the
+      // client would reject it as a Consul namespace.
       { flags: flags.without("namespace"), terminal, errorPrefix: "Error creating the kubeconfig" },
       async (client) => {
         const path = `/v1/kubernetes/credentials${flags.bool("rotate") ? "?rotate" : ""}`;

@@ -4,10 +4,11 @@ import type { InterruptSignal, Terminal } from "./command.ts";
 import { isSighupIgnored } from "./signals.ts";
 
 /**
- * Creates a terminal for this process's standard streams. A closed pipe (`kvorum kv get … | head`)
- * is ignored; other output errors are reported and set exit code 1. With `outlivesOutput`, which
- * agents use, the process ignores output errors such as a closed terminal or a full disk, and
- * resumes writing when space is available.
+ * Creates a terminal for this process's standard streams. Output errors are reported and set exit
+ * code 1, except for a closed pipe (`kvorum kv get … | head`).
+ *
+ * Agents set `outlivesOutput` to ignore all output errors, such as a closed terminal or a full
+ * disk. Writing then resumes when space is available.
  */
 export function createProcessTerminal({
   outlivesOutput,

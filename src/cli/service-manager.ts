@@ -3,10 +3,11 @@ import { openUnixDatagramSocket } from "../lib/platform/index.ts";
 import { crashOnBug } from "../lib/util/assert.ts";
 
 /**
- * Reports the state of this process to systemd if a unit of `Type=notify` started it (sd_notify).
+ * Reports this process's state to systemd (sd_notify) when it runs in a `Type=notify` unit.
  *
- * If the process cannot send the datagram itself, for example without the optional package koffi,
- * it runs `systemd-notify`. systemd accepts that only from a unit with `NotifyAccess=all`.
+ * Falls back to running `systemd-notify` if the datagram cannot be sent directly, for example
+ * because the optional koffi package is missing. The fallback requires `NotifyAccess=all` in the
+ * unit.
  */
 export class SystemdNotifier {
   readonly #env: NodeJS.ProcessEnv | undefined;

@@ -88,7 +88,8 @@ async function fetchServices(query: Query): Promise<Report> {
 async function fetchTasks(query: Query, owner: "node" | "service", name: string): Promise<Report> {
   const filter = { namespace: query.namespace, [owner]: name };
   const tasks = await fetchRows<TaskUsage>(query, "tasks", filter);
-  // The list is also empty for an unknown name, whereas the history responds with 404.
+  // The task list is also empty for an unknown name. Request the usage history to detect that case,
+  // because it fails with 404.
   if (tasks.length === 0 && name !== "")
     await query.client.json("GET", `/v1/usage/${owner}/${encodeURIComponent(name)}`);
   return { json: tasks, text: formatTaskTable(tasks) };

@@ -28,7 +28,7 @@ export interface AclQueryResult {
   readonly names: Readonly<Record<string, string>>;
 }
 
-/** A request's reference to a policy or role. The name is used only if the ID is empty. */
+/** Identifies a policy or role in a request. The name is used only if the ID is empty. */
 export interface AclLinkInput extends AclLink {
   readonly name: string;
 }

@@ -37,12 +37,10 @@ export interface Streams {
  */
 export interface Backend {
   /**
-   * Calls an RPC method. A local result is delivered without a promise, either immediately or when
-   * the data changes. A remote result is a promise. An error may be thrown or returned as a
-   * rejection, and `await` handles both cases.
+   * Calls an RPC method and returns a value to `await`. Errors may be thrown synchronously.
    *
-   * A wrapper around a backend must return the result unchanged, because adding a promise slows
-   * down reads.
+   * For speed, local calls do not return a native promise. A wrapper around a backend must return
+   * the result unchanged, because adding a promise slows down reads.
    */
   call<M extends MethodName>(
     method: M,

@@ -1,6 +1,6 @@
 /**
- * A check's status, normally `passing`, `warning` or `critical`. The catalog also accepts any other
- * string, and does not treat it as one of these three.
+ * A check's status, normally `passing`, `warning` or `critical`. The catalog also accepts other
+ * strings and stores them unchanged.
  */
 export type CheckStatus = string;
 /**

@@ -95,8 +95,7 @@ export function getConfigEntryRejection(
 }
 
 /**
- * Maps the lowercase name of each field that can restrict access to a function that reports whether
- * a value enables the restriction.
+ * Predicates that report whether a field's value restricts access, keyed by lowercase field name.
  */
 const RESTRICTIONS = new Map<string, (value: JsonValue) => boolean>([
   ["jwt", isSet],

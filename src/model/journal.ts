@@ -25,7 +25,7 @@ export type JournalPayload =
       readonly service: string;
       readonly change: DeploymentChange;
       readonly message: string;
-      /** The error of the task that made the update pause or roll back. */
+      /** The task error that caused the update to pause or roll back. */
       readonly cause?: string;
     }
   /** The number of replicas changed. `message` is the autoscaler's reason. */
@@ -107,14 +107,18 @@ export interface JournalEvent {
   /** Unix time in milliseconds. */
   readonly at: number;
   readonly what: JournalPayload;
-  /** Set if this event replaces earlier occurrences. `count` includes all of them. */
+  /**
+   * Set if repeated occurrences were merged into this event. `count` is the total number of
+   * occurrences.
+   */
   readonly merged?: { readonly count: number; readonly firstId: number; readonly firstAt: number };
 }
 
 /** Parameters for reading a journal. */
 export interface JournalRequest {
   /**
-   * The ID of the journal that contains the event `after`. An empty ID selects the current journal.
+   * The ID of the journal that the `after` cursor came from. If empty, the current journal is
+   * assumed.
    */
   readonly journal: string;
   readonly after: number;
@@ -131,8 +135,9 @@ export interface JournalRequest {
   /** Restricts events to those about this service, ignoring case. */
   readonly service?: string | undefined;
   /**
-   * Requests `scale` and `task` events and the cause of a failed update. Agents of earlier versions
-   * cannot handle these, and in a restricted swarm only administrators may read them.
+   * If true, includes `scale` and `task` events and the cause of a failed update. Older agents
+   * cannot decode this data. If cluster administration is restricted, only administrators may read
+   * it.
    */
   readonly workloads?: boolean | undefined;
   /** How long to wait for a new event if there are none. */

@@ -119,7 +119,10 @@ export function defineLeaderReadMethod<R>(
   };
 }
 
-/** Defines a read of the leader's memory, which no follower can handle. */
+/**
+ * Defines a read method that only the leader can handle, because the data exists only in the
+ * leader's memory.
+ */
 export function defineLeaderQueryMethod<M extends SchemaMap, R>(
   members: M,
   response: ResponseMarker<R>,
@@ -142,7 +145,7 @@ export function defineLocalMethod<M extends SchemaMap, R>(
   };
 }
 
-/** Like `record`, but for an object type that is inferred from its field schemas. */
+/** Creates a `record` schema whose object type is inferred from the field schemas. */
 function createRecordSchema<T extends object>(members: SchemaMap): Schema<T> {
   return record<T>(members as unknown as FieldSchemas<T>);
 }

@@ -179,9 +179,9 @@ export const RPC_METHODS = {
   "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
 
   /**
-   * Registers a node, service or checks. During anti-entropy, the node's agent sends a cutoff time
-   * for each entry in `heeds`. The server skips any entry that was deregistered after its cutoff
-   * time, and returns the IDs of the skipped entries. If `heeds` is absent, the response is empty.
+   * Registers a node, service or checks. During anti-entropy, the `heeds` field carries a cutoff
+   * time for each entry. The server skips entries that were deregistered after their cutoff, and
+   * returns their IDs. If `heeds` is absent, the response is empty.
    */
   "Catalog.Register": defineWriteMethod(
     {
@@ -407,8 +407,8 @@ export const RPC_METHODS = {
    */
   "Swarm.Admit": defineWriteMethod({ admission }, returns<NodeAdmissionResult>()),
   /**
-   * Returns the version of the join token for the node's role, without revealing the join token.
-   * When this version changes, the node must renew its ACL token.
+   * Returns the version of the join token for the node's role. The node must renew its ACL token
+   * when this version changes.
    */
   "Swarm.JoinVersion": defineReadMethod({ nodeId: text }, returns<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
@@ -470,8 +470,8 @@ export const RPC_METHODS = {
   ),
   /**
    * Returns the tasks assigned to a node. The node sets `changesOnly` if it already has the
-   * assignments as of `minIndex`. To request a delta, the node lists the secrets, configs and
-   * networks that it already has in `held`.
+   * assignments as of `minIndex`. To request a delta, the node sets `held` to the IDs of the
+   * secrets, configs and networks that it has.
    */
   "Swarm.Assignments": defineReadMethod(
     { nodeId: text, changesOnly: optional(flag), held: optional(list(text)) },
@@ -522,9 +522,9 @@ export const RPC_METHODS = {
     timeoutMs: STATUS_TIMEOUT_MS,
   }),
   /**
-   * Requests a time-limited promise from a server whose log is empty. The server promises not to
-   * bootstrap a cluster with any set of servers other than `servers`. Returns an empty string if
-   * the server accepts, or the reason if it declines.
+   * Asks a server with an empty log to promise that, for a limited time, it will bootstrap only
+   * with the specified `servers`. Returns an empty string if the server accepts, or the reason if
+   * it declines.
    */
   "Status.Pledge": defineLocalMethod({ founder: text, servers: list(text) }, returns<string>(), {
     looks: false,
@@ -553,8 +553,9 @@ export const RPC_METHODS = {
   ),
 
   /**
-   * Summarizes the cluster's health from this server's state. `workloads` requests the
-   * orchestrator's objects, and a non-empty `service` selects one service's problems.
+   * Summarizes the cluster's health from this server's state. If `workloads` is true, the summary
+   * includes the orchestrator's objects. If `service` is set, only that service's problems are
+   * returned.
    */
   "Internal.Overview": defineLocalMethod(
     { service: text, workloads: flag, options: writeOptionsSchema },
@@ -579,9 +580,9 @@ export const RPC_METHODS = {
   ),
   "Operator.RaftConfiguration": defineLeaderReadMethod(returns<RaftConfigurationInfo>()),
   /**
-   * Removes a server by `address` if an address is set, and otherwise by `id`. If both are empty,
-   * `byAddress` determines which of the two is looked up. Rejects with `unknown-server` if no
-   * server matches.
+   * Removes the server with the specified `address`, or with the specified `id` if `address` is
+   * empty. If both are empty, `byAddress` selects lookup by address. Rejects with `unknown-server`
+   * if no server matches.
    */
   "Operator.RaftRemovePeer": defineWriteMethod(
     { id: text, address: text, byAddress: optional(flag) },

@@ -13,7 +13,7 @@ export interface Overview {
   readonly Rollouts: readonly Rollout[];
   /** Ordered by name. */
   readonly Nodes: readonly OverviewNode[];
-  /** Counts that include the entries beyond each list's limit. */
+  /** Total counts, including entries that were truncated from the lists. */
   readonly Totals: OverviewTotals;
 }
 
@@ -64,17 +64,20 @@ export type ProblemCode =
   | "job-failed"
   | "workload-invalid";
 
-/** Something unhealthy. A service has at most one problem per code. */
+/** A health problem in the cluster. A service has at most one problem with each problem code. */
 export interface Problem {
   readonly Code: ProblemCode;
   /** A warning needs attention, but the service or cluster still works. */
   readonly Severity: "critical" | "warning";
-  /** The orchestrator's service, or the catalog's service for `check-failing`. */
+  /**
+   * The name of the affected service. It is a catalog service for `check-failing`, and an
+   * orchestrated service otherwise.
+   */
   readonly Service: string;
   readonly Node: string;
-  /** The untranslated cause, from the scheduler, the engine or a check. */
+  /** The original error message from the scheduler, Docker Engine or a health check. */
   readonly Message: string;
-  /** How many tasks, failures or checks the problem stands for. */
+  /** The number of tasks, failures or checks that are grouped into this problem. */
   readonly Count: number;
   /** When the problem last occurred or began, if that is known. */
   readonly At?: number;

@@ -43,8 +43,8 @@ export const RESOURCE_METHODS = {
    */
   "Kubernetes.Enable": defineWriteMethod({ rotate: flag }, returns<{ readonly token: string }>()),
   /**
-   * Reports whether the caller's token has the requested access to the target. The `host` access
-   * level also requires `write` access. Fails if the token does not exist.
+   * Reports whether the caller's token has the requested access to the target. To have `host`
+   * access, the token must also have `write` access. Fails if the token does not exist.
    */
   "Kubernetes.Allowed": defineReadMethod(
     { target, access: oneOf("read", "write", "host") },
@@ -85,7 +85,7 @@ export const RESOURCE_METHODS = {
  */
 export const KUBERNETES_SERVER_NAME = "kubernetes";
 
-/** Where a server's Kubernetes API listens. */
+/** The address and CA certificate of a server's Kubernetes API. */
 export interface KubernetesEndpoint {
   /** An HTTPS URL. */
   readonly server: string;

@@ -79,7 +79,10 @@ export class NodeAdmissionQueue {
     this.#writing = false;
   }
 
-  /** Admits a batch. Further requests with the same agent ID are deferred to a later batch. */
+  /**
+   * Admits a batch of agents. If an agent has several requests in the batch, all but the first are
+   * deferred to a later batch.
+   */
   async #admit(batch: readonly PendingAdmission[]): Promise<void> {
     const view = this.#context.view();
     const nodes = groupNodesByAgent(view, new Set(batch.map(({ admission }) => admission.agentId)));

@@ -21,10 +21,9 @@ export const PLAN_RETRY_MS = 500;
  */
 export const MEMBER_RESCAN_MIN_INTERVAL_MS = 100;
 /**
- * Throttles member rescans, because a pool of thousands of members changes constantly. The rescan
- * interval is at least this factor times the duration of the last member listing. The interval is
- * capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`, since a listing may be slow only because the machine
- * was busy.
+ * The interval between member rescans is at least this factor times the duration of the last
+ * rescan, which limits CPU use in large pools. It is capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`,
+ * since a rescan may be slow only because the machine was busy.
  */
 export const MEMBER_RESCAN_THROTTLE_FACTOR = 20;
 export const MEMBER_RESCAN_MAX_INTERVAL_MS = 500;

@@ -11,7 +11,10 @@ export class NodeAddressList {
   #nodes: SwarmView["nodes"] | undefined;
   #list: Required<NodeAddresses> = { digest: "", addresses: [] };
 
-  /** Returns the list, without its addresses if the caller already has this digest. */
+  /**
+   * Returns the node addresses and their digest. The addresses are omitted if the caller's `digest`
+   * is still current.
+   */
   since({ nodes }: Pick<SwarmView, "nodes">, digest: string): NodeAddresses {
     if (this.#hasChanged(nodes)) {
       const unique = new Set([...nodes.entries()].map(([, { status }]) => status.address));

@@ -29,7 +29,10 @@ export interface NodePorts {
   getPortError(nodeId: string, port: string): string;
 }
 
-/** Creates the handler of `Swarm.Request`. The Docker front end, a higher layer, provides it. */
+/**
+ * Creates the handler for `Swarm.Request`. The factory is injected because the Docker API layer,
+ * which implements it, depends on the orchestrator.
+ */
 export type EngineAdapterFactory = (leader: {
   readonly context: OrchestratorContext;
   readonly ports: NodePorts;
@@ -116,8 +119,8 @@ export function createOrchestrator(
     },
     control,
     request: onceReady(createEngineAdapter({ context, ports: traffic, autoscaler, control })),
-    // A leader that is still catching up would treat unapplied tasks as deleted and drop their
-    // reports.
+    // Wait until the leader has applied all earlier writes. Otherwise it would drop reports for
+    // tasks that are not in its store yet.
     report: onceReady(async (report) => {
       await deleteRemovedVolumes(context, report);
       return reports.take(report);

@@ -60,8 +60,8 @@ function planRoles(
     const agent = members.get(node.agentId);
     const role = agent?.server === true ? "manager" : "worker";
     if (agent?.status !== "alive" || role === node.observedRole) return [];
-    // Do not promote a non-voter in a restricted cluster: any node can claim to be a server in
-    // gossip, and the stored role determines its next certificate.
+    // If the cluster restricts administrative access, do not promote a non-voter. Any node can
+    // claim to be a server in gossip, and promotion would get that node a manager certificate.
     if (isRestricted && role === "manager" && node.spec.Role !== "manager" && !agent.voter)
       return [];
     return [{ table: "nodes" as const, seen: node.modifyIndex, put: withRole(node, role) }];

@@ -33,7 +33,10 @@ export class RoutingTablePublisher {
    */
   readonly #nodes = new Set<() => void>();
   readonly #tasks = new Set<() => void>();
-  /** A random ID that distinguishes this leader's versions from those of other leaders. */
+  /**
+   * A random ID that distinguishes this leader's routing table versions from those of other
+   * leaders.
+   */
   readonly #epochId: string;
   /** Incremented when this server loses leadership. */
   #term = 0;
@@ -50,8 +53,8 @@ export class RoutingTablePublisher {
   }
 
   /**
-   * Starts serving when this server becomes leader. The new leader learns which nodes route traffic
-   * from their next poll, which follows promptly.
+   * Starts serving the routing table when this server becomes leader. The new leader does not know
+   * which nodes route traffic until they poll, which they do promptly.
    */
   open(): void {
     this.#closed = false;

@@ -32,7 +32,10 @@ type Changes = Omit<TrafficChanges, "seen">;
 interface Entry {
   head: Head;
   readonly tasks: Map<string, TrafficTask>;
-  /** Cached combination of `head` and `tasks`, cleared when either changes. */
+  /**
+   * The cached `TrafficService` built from `head` and `tasks`. It is cleared when either field
+   * changes.
+   */
   service: TrafficService | undefined;
 }
 
@@ -161,7 +164,8 @@ export class TrafficTable {
     if (known !== undefined) return known;
     this.#removeTask(task);
     this.#commit();
-    // The task may have been removed earlier. Either way, the current version excludes it.
+    // Use the current version even if the task had already been removed from the table, since that
+    // version also excludes the task.
     const isListed = this.#entries.has(task.serviceId) || this.#endpoints.has(task.spec.Namespace);
     const version = isListed ? this.version : 0;
     this.#leaving.set(taskId, version);

@@ -25,7 +25,7 @@ type MethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
  * Consul's messages.
  */
 export interface AuthMethodService {
-  /** Validates the settings of a method. With `offline`, contacts no key server. */
+  /** Validates an auth method's settings. If `offline` is set, does not contact the key server. */
   check(method: MethodSettings, options?: { readonly offline: boolean }): void | Promise<void>;
   checkSelector(method: MethodSettings, selector: string): void;
   /** Returns the variables that the method's binding rules may use, with placeholder values. */

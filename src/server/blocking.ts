@@ -71,10 +71,10 @@ class Waiter<T> {
 }
 
 /**
- * Runs all blocking queries. Each query sets its watch and reads synchronously, and returns if the
- * index exceeds the client's. Otherwise it waits for a change, the deadline, cancellation or loss
- * of leadership. At the deadline the query is read again, because results are not retained while
- * waiting.
+ * Runs all blocking queries. Each query registers a watch and reads the state. If the result's
+ * index exceeds the client's index, the query returns immediately. Otherwise it waits for a change,
+ * its deadline, cancellation or loss of leadership. Waiting queries do not retain their results, so
+ * they read the state again at the deadline.
  */
 export class BlockingQueries {
   readonly #options: BlockingOptions;
@@ -213,7 +213,8 @@ export class BlockingQueries {
   }
 
   /**
-   * Completes a waiter with a result or an error. If `known` is undefined, reads the current state.
+   * Completes a waiter with the result or error in `known`. If `known` is undefined, runs the
+   * waiter's read again to get the result.
    */
   #settle<T>(waiter: Waiter<T>, known: Indexed<T> | KvorumError | undefined): void {
     if (!this.#waiters.delete(waiter as unknown as Waiter<unknown>)) return;
@@ -241,8 +242,8 @@ function tryRead<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
 }
 
 /**
- * Returns true if the result is newer than the client's index. A client that sends index 1 has not
- * seen any data yet, so the result is new whenever the index reported to the client is above 1.
+ * Returns true if the result is newer than the client's index. Index 1 means that the client has
+ * seen no data, so any reported index above 1 counts as newer.
  */
 function isNewer(found: Indexed<unknown>, minIndex: number): boolean {
   return found.index > minIndex || (minIndex === 1 && (found.shown ?? found.index) > 1);

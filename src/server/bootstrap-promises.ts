@@ -4,8 +4,8 @@ import type { MethodRequest } from "../model/index.ts";
 import { BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
 
 /**
- * Tracks the promise that a server with an empty log makes to a single bootstrap coordinator. It
- * prevents servers with different views of the membership from bootstrapping two clusters.
+ * Tracks which bootstrap coordinator this server has promised to follow. Each server makes only one
+ * promise at a time, so servers that disagree about the membership cannot bootstrap two clusters.
  */
 export class BootstrapPromises {
   readonly #raft: RaftNode;

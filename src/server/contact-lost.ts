@@ -2,7 +2,9 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { LEADER_CONTACT_TIMEOUT_MS } from "./limits.ts";
 
-/** Calls `onLost` each time this server has had no known leader for the contact timeout. */
+/**
+ * Calls `onLost` whenever this server goes without a known leader for `LEADER_CONTACT_TIMEOUT_MS`.
+ */
 export function onContactLost(
   raft: Pick<RaftNode, "onLeadership">,
   clock: Pick<Clock, "after">,

@@ -44,7 +44,7 @@ export interface ServerContext {
   readonly logins: AuthMethodService;
   readonly journal: Journal;
   readonly logVersions: LogVersionTracker;
-  /** Empty unless this server is the leader. */
+  /** Resource usage samples. Only the leader stores any. */
   readonly usage: UsageStore;
 }
 
@@ -71,8 +71,8 @@ type WriteOutcome<T> =
   | { readonly kind: "refused"; readonly message: string; readonly code?: ErrorCode };
 
 /**
- * Returns the value of a successful write. For a rejected write, throws the store's message with
- * its code, or `internal` (Consul responds with 500).
+ * Returns the value of a successful write, or throws the store's error if the write was rejected.
+ * The error code defaults to `internal`, because Consul responds with status 500.
  */
 export function unwrapOutcome<T>(outcome: WriteOutcome<T>): T {
   if (outcome.kind === "refused")

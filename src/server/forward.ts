@@ -120,9 +120,9 @@ export class LeaderForwarder {
   }
 
   /**
-   * Abandons a call to a server that lost leadership and may be unreachable. A read is abandoned
-   * immediately and retried on the new leader. A write cannot be retried safely, so it gets a grace
-   * period for a response that may be in flight.
+   * Abandons a forwarded call when its target loses leadership, because the old leader may be
+   * unreachable. A read is abandoned immediately and retried on the new leader. A write cannot be
+   * retried safely, so it first waits `graceMs` for a response.
    */
   #watchLeaderChange(
     from: NodeId,
@@ -169,8 +169,8 @@ export class LeaderForwarder {
   }
 
   /**
-   * Waits for a leader change. If a leader is known, the wait is short, because that leader may be
-   * only temporarily unreachable.
+   * Waits before a retry, returning early if the leader changes. If a leader is known, waits only
+   * briefly, because that leader may become reachable again.
    */
   #pause(remainingMs: number, cancel: CallCancellation): Promise<void> {
     const known = this.#leadership.view.leader !== undefined;

@@ -61,7 +61,10 @@ export function recordJournalEvents(
   };
 }
 
-/** Adds the details that come from other rows, and removes values that must not be retained. */
+/**
+ * Prepares an event for the journal. Adds details such as the node name, and removes KV values if
+ * `journal.keep_values` is off.
+ */
 function prepareEvent({ state, settings }: ServerContext, what: JournalPayload): JournalPayload {
   switch (what.kind) {
     case "key":

@@ -17,9 +17,9 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 export const WAKE_SLICE_MS = 5;
 export const WAKES_PER_CLOCK_CHECK = 16;
 /**
- * After a lock is released, the client that has waited longest gets `LOCK_HANDOVER_GRACE_MS` to
- * acquire the lock, and the same time again to release it. Only then are the remaining waiters
- * notified. Under continuous contention, their notification is delayed by at most
+ * When a lock is released, only its longest waiter is notified at first. That client has
+ * `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and as long again to release it, before the other
+ * waiters are notified. Their notification is never delayed by more than
  * `MAX_LOCK_NOTIFY_DELAY_MS`.
  */
 export const LOCK_HANDOVER_GRACE_MS = 20;
@@ -64,8 +64,9 @@ export const INVALIDATE_RETRY_MS = 10_000;
 export const TOMBSTONE_TTL_MS = 15 * 60_000;
 export const TOMBSTONE_GRANULARITY_MS = 30_000;
 /**
- * How long records of catalog removals are retained. They are not needed for longer, because an
- * agent that stays offline that long is reaped from the gossip pool (`DEAD_SERVER_TIMEOUT_MS`).
+ * How long catalog removal records are retained. An agent that is offline for longer than this has
+ * been reaped from the gossip pool, so the records are no longer needed (see
+ * `DEAD_SERVER_TIMEOUT_MS`).
  */
 export const REMOVAL_TTL_MS = 72 * 3_600_000;
 /** How often the leader checks for expired removal records. */
@@ -76,8 +77,8 @@ export const REMOVAL_GC_INTERVAL_MS = 3_600_000;
  */
 export const TOKEN_GC_INTERVAL_MS = 5_000;
 /**
- * The delays between ACL replication rounds, after a success and after a failure. The delay after a
- * success batches changes. Consul replicates at most once per second.
+ * The delay before the next ACL replication round, and the retry delay after a failure. As in
+ * Consul, replication runs at most once per second, which batches changes.
  */
 export const ACL_REPLICATION_DELAY_MS = 1_000;
 export const ACL_REPLICATION_RETRY_MS = 5_000;
@@ -109,9 +110,9 @@ export const MEMBER_CHECK_INTERVAL_MS = 1_000;
  */
 export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
 /**
- * A member's tasks are rescheduled once it has been suspected for this long and by this many peers.
- * The delay is about the time that gossip needs to declare a member dead in a small pool. In a pool
- * of thousands, gossip needs three times as long.
+ * A member's tasks are rescheduled once enough peers have suspected the member for this long.
+ * Gossip takes about as long to declare a member dead in a small pool, and three times as long in a
+ * pool of thousands.
  */
 export const SUSPECT_RESCHEDULE_DELAY_MS = 5_000;
 export const SUSPECT_RESCHEDULE_CONFIRMATIONS = 2;
@@ -129,7 +130,8 @@ export const UNRESPONSIVE_SERVER_MS = 2_000;
 export const DEAD_SERVER_TIMEOUT_MS = 72 * 3_600_000;
 /**
  * How long autopilot waits before removing a failed server when gossip is enabled. The timeout can
- * be short because gossip detects a server that comes back. Consul's autopilot checks every 10 s.
+ * be short because a server that recovers is rediscovered through gossip and added again. Consul's
+ * autopilot checks every 10 s.
  */
 export const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
 /**
@@ -165,8 +167,8 @@ export const MAX_TEMPLATE_NAME_LENGTH = 1024;
 /** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
 export const MAX_TEMPLATE_DEPTH = 128;
 /**
- * Maximum number of entries, and of rows (about 1 KiB each), in the shared read cache. Any catalog
- * change clears the cache.
+ * Maximum number of cached results in the catalog read cache, and maximum total number of rows in
+ * them. A row takes about 1 KiB.
  */
 export const MAX_READ_CACHE_ENTRIES = 1_024;
 export const MAX_READ_CACHE_ROWS = 20_000;
@@ -186,9 +188,14 @@ export const VERSION_POLL_MS = 500;
  */
 export const VERSION_NEGOTIATION_MS = 3_000;
 
-/** Problems, and also rollouts, in one overview. The most severe problems are listed. */
+/**
+ * Maximum number of problems, and of rollouts, in an overview. If there are more problems, the
+ * least severe are omitted.
+ */
 export const MAX_OVERVIEW_ITEMS = 200;
 export const MAX_OVERVIEW_NODES = 1_000;
-/** Task groups in one overview, across all nodes. They take about 90 bytes each. */
+/**
+ * Maximum number of task groups in an overview, across all nodes. Each group takes about 90 bytes.
+ */
 export const MAX_OVERVIEW_TASK_GROUPS = 3_000;
 export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;

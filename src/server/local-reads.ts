@@ -27,7 +27,10 @@ export interface LocalStateReader {
    * Throws `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalQueryExecution | undefined;
-  /** True if ACLs are enabled, in which case results can change without a change to the data. */
+  /**
+   * True if ACLs are enabled. A token's permissions can then change the result of a read even if
+   * the data is unchanged.
+   */
   readonly isGuarded: boolean;
 }
 

@@ -13,8 +13,9 @@ export class LockAttemptCoalescer {
   readonly #inFlight = new Map<ByteString, Promise<boolean>>();
 
   /**
-   * Runs `attempt`, unless another attempt is in flight and `wouldFail` then reports that a
-   * different session holds the lock. Rejects if `attempt` rejects.
+   * Tries to lock a key by running `attempt`. If another attempt on the key is in flight, waits for
+   * it first, and returns false if `wouldFail` then reports that the lock is taken. Rejects if
+   * `attempt` rejects.
    */
   async run(
     key: ByteString,

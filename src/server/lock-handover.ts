@@ -5,7 +5,7 @@ import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "./limits.ts";
 
 /** A blocking query on a key that was locked when the wait began. */
 export interface LockWait {
-  /** The entry when the wait began. */
+  /** The key's KV entry at the time when the wait began. */
   readonly held: KvEntry;
   /** When the waiter's notification was first deferred, or 0 if it has not been deferred. */
   since: number;
@@ -13,24 +13,20 @@ export interface LockWait {
   deadline: Deadline | undefined;
 }
 
-/** Handover state of a lock that was released and not yet reacquired. */
+/** The state of a lock that has been released but not yet acquired again. */
 interface ReleasedLock {
   /** The session that released the lock. */
   releasedBy: string;
   /** True if a waiter was notified and has not yet tried to acquire the lock. */
   isAwaited: boolean;
-  /**
-   * Callbacks that resume the previous holder's attempts to reacquire the lock, which were
-   * deferred.
-   */
+  /** Callbacks that resume the previous holder's deferred attempts to reacquire the lock. */
   deferredAttempts: (() => void)[];
 }
 
 /**
- * Hands over a released lock fairly. The client that has waited longest is notified first, and may
- * try to acquire the lock before the previous holder. Other waiters are notified shortly afterward,
- * or at the next release. This avoids a thundering herd, which was the dominant cost with eight
- * contending clients.
+ * Makes lock acquisition fair and avoids a thundering herd. When a lock is released, the
+ * longest-waiting client is notified first and may acquire the lock before the previous holder can.
+ * The other waiters are notified shortly afterward, or at the next release.
  */
 export class LockHandover {
   readonly #clock: Clock;

@@ -23,8 +23,8 @@ export class LogVersionTracker implements Disposable {
   ) {
     this.#state = state;
     const reset = (): void => {
-      // Discard the previous result, because a server may have been downgraded while another server
-      // was the leader.
+      // Discard the result of the last version poll. A server may have been downgraded since this
+      // server was last the leader.
       this.#reported = 0;
       this.endNegotiation();
       if (raft.status().role !== "leader" || state.clusterVersion >= LOG_VERSION) return;

@@ -10,10 +10,10 @@ import {
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
 
 /**
- * Treats members that have been suspected for a long time as failed, before gossip declares them
- * dead. Gossip waits longer, especially in large pools, because declaring a node dead invalidates
- * its sessions. Rescheduling a task too early is less harmful, because the node simply keeps or
- * stops the task when it returns.
+ * Treats long-suspected members as failed, so that their tasks are rescheduled before gossip
+ * declares them dead. Gossip is slower to decide because a false positive invalidates the node's
+ * sessions. Rescheduling too early does less harm: when the node returns, it simply keeps or stops
+ * its tasks.
  */
 export class LostMemberDetector {
   readonly #pool: MemberSource | undefined;

@@ -3,9 +3,9 @@ import type { CatalogNode } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 
 /**
- * Returns an error message if `node` has the same ID as another running agent. The store treats a
- * known ID with a new name as a rename and deletes the old node's entries, which is wrong if the
- * new node is a clone of a running machine.
+ * Returns an error message if `node` has the same ID as another running agent, as happens when a
+ * machine is cloned. Without this check, the store would treat the registration as a rename and
+ * delete the original node's entries.
  */
 export function findNodeIdConflict(
   { state, members }: Pick<ServerContext, "state" | "members">,
@@ -18,7 +18,8 @@ export function findNodeIdConflict(
     .members()
     .filter(({ id, status }) => status === "alive" && isSameUuid(id, node.id));
   const holder = alive.find(({ name }) => name === holderName);
-  // An agent that restarted under a new name still has the same address.
+  // If both names have the same address, the agent was restarted under a new name and is not a
+  // clone.
   const isRenamed = alive.some(
     ({ name, address }) => name === node.node && address === holder?.address,
   );

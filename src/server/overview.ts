@@ -57,7 +57,8 @@ export async function readOverview(
     ...listQuorumProblems(Quorum, nodes),
     ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
     ...scheduled.problems,
-    // The orchestrator's problems explain the checks of its tasks in more detail.
+    // Omit the failing checks of tasks, because the orchestrator already reports those failures in
+    // more detail.
     ...groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
   ].filter(isSelected);
   const selectedRollouts = rollouts.filter(isSelected);
@@ -129,7 +130,7 @@ function listFailingChecks({ state }: ServerContext, canRead: CanRead): readonly
     );
 }
 
-/** Returns the nodes of the catalog that are not nodes of the orchestrator. */
+/** Returns the catalog nodes that are not managed by the orchestrator. */
 function listAgentNodes(
   { state, raft }: ServerContext,
   scheduled: readonly OverviewNode[],
@@ -181,7 +182,10 @@ function groupFailingChecks(
   }));
 }
 
-/** Orders by severity, then problems of the cluster before those of services, then newest first. */
+/**
+ * Orders problems by severity. Within a severity, cluster problems precede service problems, and
+ * newer problems precede older ones.
+ */
 function compareProblems(a: Problem, b: Problem): number {
   const getRank = ({ Severity, Service }: Problem): number =>
     (Severity === "critical" ? 0 : 2) + (Service === "" ? 0 : 1);
@@ -192,7 +196,10 @@ function shortenMessage(problem: Problem): Problem {
   return { ...problem, Message: problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH) };
 }
 
-/** Limits the number of nodes, and divides the limit on task groups among them. */
+/**
+ * Truncates the node list, and gives each remaining node an equal share of
+ * `MAX_OVERVIEW_TASK_GROUPS`.
+ */
 function limitNodes(nodes: readonly OverviewNode[]): readonly OverviewNode[] {
   const listed = nodes.slice(0, MAX_OVERVIEW_NODES);
   const groupsPerNode = Math.floor(MAX_OVERVIEW_TASK_GROUPS / listed.length);

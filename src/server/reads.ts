@@ -93,7 +93,7 @@ export class ReadRouter {
     metrics.query.add(1);
     const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
     const result = blocking.now(minIndex, call.read);
-    // The cast is safe for the same reason as in `handleRead`.
+    // The cast is safe because the value comes from this method's own handler.
     return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as
       | MethodResponse<M>
       | Later<MethodResponse<M>>;
@@ -139,8 +139,8 @@ export class ReadRouter {
   }
 
   /**
-   * Creates the function that runs a read. `filteredByAcls` does not depend on the filter
-   * expression, which would otherwise let a caller probe the contents of hidden rows.
+   * Creates the function that runs a read. `filteredByAcls` is computed without the filter
+   * expression. Otherwise a caller could use filters to probe the contents of hidden rows.
    */
   #createReader<M extends ReadMethodName>(
     method: M,
@@ -160,9 +160,8 @@ export class ReadRouter {
   }
 
   /**
-   * Wraps a read with ACL filtering, expression filtering and pagination. Cached results are shared
-   * between tokens. With ACLs enabled, pages of instances depend on the token, so only the
-   * unpaginated read is cached.
+   * Wraps a read with ACL filtering, expression filtering and pagination. The read cache is shared
+   * by all tokens, so with ACLs enabled, pagination is applied after the cache lookup.
    */
   #withAclAndSelection<M extends ReadMethodName>(
     method: M,

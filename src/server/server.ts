@@ -297,7 +297,7 @@ class Dispatcher {
       this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined
     )
       return undefined;
-    // The cast is safe for the same reason as in `#call`.
+    // The casts are safe because each handler returns its own method's response type.
     return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as
       | MethodResponse<M>
       | Later<MethodResponse<M>>

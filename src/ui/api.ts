@@ -72,8 +72,8 @@ const FORWARDED_PATHS =
   /^v1\/(kv|session|catalog|health|status|acl|internal\/ui\/(node|list\/(services|nodes|keys)))\b/;
 
 /**
- * Directs a request to the datacenter in the page's URL. Throws `ResponseError` if the endpoint
- * would respond with the local datacenter's data instead.
+ * Adds the `dc` parameter if the page's URL names a remote datacenter. Throws `ResponseError` if
+ * the endpoint supports only the local datacenter.
  */
 function addDatacenter(path: string): string {
   const { datacenter: name } = parseRoute(location);

@@ -17,7 +17,9 @@ export interface JournalEvent {
     | "scale"
     | "key"
     | "restore";
-  /** The number of merged repeats. `Time` is that of the latest. */
+  /**
+   * The number of occurrences merged into this event. `Time` is the time of the latest occurrence.
+   */
   readonly Count?: number;
   readonly FirstTime?: string;
   /** The ID of the first occurrence, which all repeats of an event share. */

@@ -11,8 +11,8 @@ export interface LiveQueryState<T> {
 }
 
 /**
- * Blocking query wait times for a page with one endpoint and for a page with several. Data from the
- * additional endpoints can be stale for up to the wait time.
+ * The blocking query wait time for a page that reads one endpoint. Pages that read several use the
+ * shorter `WAIT_MS`, because their other endpoints are refetched only when the query returns.
  */
 const WAIT_ALONE_MS = 8_000;
 const WAIT_MS = 1_200;

@@ -83,7 +83,7 @@ function App() {
   );
 }
 
-/** The areas whose URLs can continue with the name of an object. */
+/** The UI sections that have detail pages, such as `services/NAME`. */
 const AREAS_WITH_ITEMS = ["services", "nodes", "kv", "tasks", "acls"];
 
 function Page({ parts: segments }: { readonly parts: readonly string[] }) {

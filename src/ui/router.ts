@@ -20,7 +20,10 @@ export interface Route {
   readonly datacenter: string;
   readonly segments: readonly string[];
   readonly query: URLSearchParams;
-  /** The datacenter in the URL, if it does not exist. `datacenter` is then the local one. */
+  /**
+   * Set if the URL names a datacenter that does not exist. In that case, `datacenter` is the local
+   * datacenter.
+   */
   readonly unknownDatacenter?: string;
 }
 

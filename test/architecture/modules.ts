@@ -188,7 +188,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   ui: [],
 };
 
-/** Modules without I/O. They import no package and no `node:` module. */
+/** Modules that perform no I/O. They must not import npm packages or `node:` modules. */
 export const PURE_MODULES: readonly string[] = [
   "model",
   "cluster/raft/core",

@@ -43,7 +43,7 @@ describe("versions of stored commands and fields", () => {
     fields = listStoredFields();
   });
 
-  it("requires every new command and field to declare a version that is not released yet", () => {
+  it("requires new commands and fields to declare an unreleased log version", () => {
     const undeclared = fields.filter(
       (path) => !RELEASED.has(path) && declaredVersion(path) <= LAST_RELEASED,
     );

@@ -70,7 +70,7 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
   });
   for (const scenario of scenarios) if (scenario.isExclusive) defineTest(scenario);
 
-  it("shows a StatefulSet to the other front ends, and keeps its data through a reboot", async (t) => {
+  it("exposes a StatefulSet through the non-Kubernetes APIs, and keeps its data across a reboot", async (t) => {
     const [manager, worker] = hosts;
     if (manager === undefined || worker === undefined)
       return cannotRun(t, `${missing} (Kubernetes scenarios)`);
@@ -101,7 +101,8 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
 async function startHost(host: Host, image: string): Promise<void> {
   await host.start();
   await host.engine("import", "-c", 'CMD ["sh"]', "-c", "ENV PATH=/bin", image, "busybox:latest");
-  // An engine normally adds this rule, which lets containers reach other nodes.
+  // Add the masquerade rule that lets containers reach other nodes. Docker Engine normally adds
+  // this rule itself.
   await host.command(
     "iptables",
     ..."-w -t nat -A POSTROUTING -s 172.16.0.0/12 -o eth0 -j MASQUERADE".split(" "),

@@ -1,5 +1,5 @@
-// Runs the autoscaler and the planner in a closed loop: the load is spread over the running tasks,
-// whose noisy and delayed samples drive the next decision.
+// Runs the autoscaler and the planner in a closed loop. The load is spread over the running tasks,
+// and their CPU samples drive the next scaling decision. The samples are noisy and delayed.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { until } from "../support/until.ts";
@@ -15,7 +15,7 @@ const NODES = ["n1", "n2", "n3"];
 const LIMIT_CORES = 1;
 const TARGET_CORES = 0.5;
 const WINDOW_SECONDS = 40;
-/** A new task uses its whole limit for this long, whatever the load. */
+/** How long a new task uses its full CPU limit while starting, regardless of the load. */
 const STARTUP_MS = 8_000;
 const SAMPLE_SECONDS = 5;
 const SAMPLE_TTL_MS = 20_000;
@@ -70,9 +70,12 @@ class LoadSimulation implements AsyncDisposable {
     return min + ((max - min) * this.#random.int(1000)) / 1000;
   }
 
-  /** Runs for a while, and returns each change of the replica count as a difference. */
+  /**
+   * Runs the simulation for `seconds`, and returns the size of each change in the replica count.
+   */
   async run(seconds: number): Promise<readonly number[]> {
-    // The autoscaler loads its code in real time, during which virtual time must not pass.
+    // Wait without advancing virtual time, because the autoscaler's code is loaded asynchronously
+    // in real time.
     await until("the first decision", () => this.summary !== "", undefined, 1);
     const changes: number[] = [];
     for (let second = 0; second < seconds; second++) {
@@ -83,7 +86,7 @@ class LoadSimulation implements AsyncDisposable {
     return changes;
   }
 
-  /** Replaces the leader, which loses its samples and its history. */
+  /** Simulates a leader change, which discards the usage samples and the autoscaler's history. */
   async changeLeader(): Promise<void> {
     await this.#term[Symbol.asyncDispose]();
     this.swarm.usage.clear();
@@ -92,8 +95,8 @@ class LoadSimulation implements AsyncDisposable {
   }
 
   /**
-   * Asserts that the count suits the load, and that it then stays the same. At the edge of the
-   * tolerance, noise can delay the last step towards the needed count.
+   * Asserts that the replica count matches the load and then stays stable. One more step toward the
+   * required count is allowed, because noise can delay that step near the tolerance limit.
    */
   async assertSettled(): Promise<void> {
     const ratio = this.load / this.replicas / TARGET_CORES;
@@ -131,7 +134,10 @@ class LoadSimulation implements AsyncDisposable {
   }
 }
 
-/** Defines a test that starts from a service whose replicas suit its load, for several seeds. */
+/**
+ * Defines a test that runs a scenario for several seeds. Each run starts with a service whose
+ * replica count already matches its load.
+ */
 function simulate(title: string, scenario: (sim: LoadSimulation) => Promise<void>): void {
   it(title, async () => {
     for (let seed = 1; seed <= SEEDS; seed++) {

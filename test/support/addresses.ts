@@ -7,8 +7,8 @@ const TRIES = 50;
  */
 const LOOPBACK_PREFIX = process.env["KVORUM_TEST_LOOPBACK"];
 /**
- * A process claims the range 127.a.b.0/24 by listening on this otherwise unused port at
- * 127.a.b.254.
+ * An otherwise unused port that acts as a lock. A process reserves the range 127.a.b.0/24 by
+ * listening on this port at 127.a.b.254.
  */
 const CLAIM_PORT = 8299;
 /**
@@ -18,8 +18,8 @@ const CLAIM_PORT = 8299;
 const claims: Server[] = [];
 
 /**
- * Claims a loopback prefix `127.a.b` on which Consul's ports are free. A cluster's servers use
- * 127.a.b.1 and up. Concurrent test files never get the same prefix.
+ * Reserves and returns a loopback prefix `127.a.b` on which Consul's ports are free. A cluster's
+ * servers use 127.a.b.1 and up. Concurrent test files never get the same prefix.
  */
 export async function freeLoopback(): Promise<string> {
   for (let tries = 0; tries < TRIES; tries++) {

@@ -52,7 +52,9 @@ export function shell(command: string): string {
   return stdout;
 }
 
-/** Returns a clock on which the reconcilers' five-second interval takes 250 ms. */
+/**
+ * Wraps a clock so that five-second timers fire after 250 ms. This speeds up the reconcile loops.
+ */
 export function withShortInterval(clock: Clock): Clock {
   return {
     now: () => clock.now(),

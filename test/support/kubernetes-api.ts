@@ -101,7 +101,10 @@ export class TestApi implements AsyncDisposable {
     return this.send("PATCH", path, patch, { "content-type": `application/${type}` });
   }
 
-  /** Starts a watch, and returns a function that reads the next event as `TYPE name-or-code`. */
+  /**
+   * Starts a watch, and returns a function that reads the next event. Each event is formatted as
+   * its type, followed by the object's name or the error's status code.
+   */
   async watch(path: string, query: string): Promise<() => Promise<string>> {
     const response = await this.#open("GET", `${path}?watch=true&${query}`, undefined, {});
     const reader = createInterface({ input: response }).on("error", () => undefined);

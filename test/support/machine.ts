@@ -8,9 +8,9 @@ import { until } from "./until.ts";
 
 export interface MachineOptions {
   readonly name: string;
-  /** A loopback address that only this machine uses. */
+  /** The agent's loopback address, which no other agent uses. */
   readonly address: string;
-  /** Holds the configuration, the log and the data directory. */
+  /** The directory that holds the agent's configuration, log and data. */
   readonly directory: string;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -124,13 +124,13 @@ export class Machine {
     return (await this.run(argv)).split("\n").sort();
   }
 
-  /** Creates a secure cluster, and uses its management token from now on. */
+  /** Initializes a secure cluster, and saves the management token for later commands. */
   async init(): Promise<void> {
     const output = await this.run(["init", "--listen-addr", this.address]);
     this.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? "";
   }
 
-  /** Joins the cluster of `manager`, and uses that machine's token from now on. */
+  /** Joins the cluster of `manager`, and copies the manager's ACL token for later commands. */
   async join(manager: Machine, role: "manager" | "worker"): Promise<void> {
     const joinToken = await manager.run(["swarm", "join-token", "-q", role]);
     await this.run([

@@ -6,7 +6,9 @@ const collectGarbage = runInNewContext("gc") as () => void;
 
 export const MIB = 1024 * 1024;
 
-/** Returns the bytes that this process keeps alive, on the heap and in buffers. */
+/**
+ * Runs garbage collection, and returns the number of bytes still in use on the heap and in buffers.
+ */
 export function liveBytes(): number {
   // A garbage collection frees buffers in the background. Collect twice, because the second
   // collection waits for that work.

@@ -13,7 +13,10 @@ import { cannotRun } from "./missing.ts";
  * that release.
  */
 export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
-/** The earlier releases that include an orchestrator. The newer of the two writes log version 2. */
+/**
+ * The commits of earlier releases that include an orchestrator. The second release writes log
+ * version 2.
+ */
 export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45"] as const;
 export type OldBuild = (typeof OLD_BUILDS | typeof ORCHESTRATOR_BUILDS)[number];
 

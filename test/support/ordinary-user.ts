@@ -9,7 +9,10 @@ import { until } from "./until.ts";
 
 const NOBODY = 65_534;
 const isRoot = process.getuid?.() === 0;
-/** Changing the user clears the parent-death signal, so setpriv sets it again. */
+/**
+ * A command prefix that drops root privileges. It also sets the parent-death signal again, because
+ * changing the user clears that signal.
+ */
 const DROP_PRIVILEGES = isRoot
   ? [
       "setpriv",

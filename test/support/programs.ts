@@ -12,7 +12,8 @@ const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const PROGRAM = process.env["KVORUM_TEST_PROGRAM"] ?? join(ROOT, "bin", "kvorum");
 
 /**
- * Determines how a program forms a cluster. Kvorum uses the operator API, and Consul uses gossip.
+ * The kind of program under test, which determines how its cluster is formed. Kvorum uses the
+ * operator API, and Consul uses gossip.
  */
 export type ProgramFamily = "kvorum" | "consul";
 
@@ -34,9 +35,9 @@ export function findPeerProgram(path: string): string | undefined {
 }
 
 /**
- * Returns the path of a third-party program whose current release scripts/peers installs, or
- * `undefined` if it is missing. `name` is the installation directory, such as `compose`, and
- * `program` is the executable's name.
+ * Returns the path of an up-to-date third-party program installed by scripts/peers, or `undefined`
+ * if it is missing. `name` is the installation directory, such as `compose`, and `program` is the
+ * executable's name.
  */
 export function findCurrentProgram(name: string, program = name): string | undefined {
   const full = join(PEERS, "current", name, "bin", program);

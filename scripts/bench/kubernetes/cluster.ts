@@ -14,7 +14,10 @@ export interface ClusterHosts {
 export interface Distribution {
   /** Column in the results table. */
   readonly at: number;
-  /** Names of the processes whose memory counts, on the control plane and on a node. */
+  /**
+   * Names of the control plane processes that are included in the memory measurement.
+   * `nodeProcesses` is the equivalent list for a node.
+   */
   readonly controlProcesses: readonly string[];
   readonly nodeProcesses: readonly string[];
   /**

@@ -18,7 +18,10 @@ import { findMissingForUpstream, UPSTREAM } from "./upstream.ts";
 
 const NODES = 2;
 const PODS = 30;
-/** Pause before each later measurement, so that it excludes the work of the previous one. */
+/**
+ * The pause between measurements, so that leftover work from one measurement does not affect the
+ * next.
+ */
 const SETTLE_MS = 5_000;
 
 const DEPLOYMENT = {
@@ -40,8 +43,9 @@ const DEPLOYMENT = {
 };
 
 /**
- * Measures Kvorum beside Kubernetes, if that is installed: the time until the nodes are ready, the
- * time to roll out a Deployment, and memory afterwards. Each round uses a new cluster.
+ * Compares Kvorum with Kubernetes, if Kubernetes is installed. Measures the time until the nodes
+ * are ready, the time to roll out a Deployment, and memory usage after the rollout. Each round uses
+ * a new cluster.
  */
 export async function benchKubernetes(bench: BenchContext): Promise<void> {
   const missing = findCurrentProgram("kubectl") === undefined ? "kubectl" : missingForEngine();
@@ -93,7 +97,7 @@ async function measure({ figures }: BenchContext, distribution: Distribution): P
   }
 }
 
-/** Creates the hosts on a network without a route out. */
+/** Creates the hosts on an isolated network that has no external connectivity. */
 async function bootHosts(scope: Scope): Promise<ClusterHosts> {
   const directory = createTempDirectory("k8s");
   scope.defer(() => removeDirectory(directory));

@@ -12,8 +12,8 @@ export const POD_CIDR = "10.244.0.0/16";
 const CGROUP_ROOT = "/sys/fs/cgroup";
 
 /**
- * Gives a host its own /var/lib and /var/log below `$0`, and private copies of the kernel settings
- * that a kubelet would otherwise change for the whole machine.
+ * A script that isolates a host. It bind-mounts /var/lib and /var/log from the directory `$0`, and
+ * masks the sysctls that a kubelet would otherwise change for the whole machine.
  */
 const ISOLATE_SCRIPT = `
   for name in lib log; do mkdir "$0/$name"; mount --bind "$0/$name" /var/$name; done

@@ -66,13 +66,16 @@ async function start({ control, nodes, directory, kubeconfig }: ClusterHosts): P
     node.spawn("kubelet", [getProgram("kubelet"), client, config, `--node-ip=${node.address}`]);
     node.spawn("proxy", [
       ...[getProgram("kube-proxy"), client, `--cluster-cidr=${POD_CIDR}`],
-      // Leave the machine's own settings unchanged.
+      // Prevent kube-proxy from changing the OOM score and the machine's conntrack limit.
       ...["--oom-score-adj=0", "--conntrack-max-per-core=0"],
     ]);
   }
 }
 
-/** Writes a self-signed certificate, and a token and a kubeconfig that all components share. */
+/**
+ * Writes the credentials that all components share: a self-signed certificate, a token and a
+ * kubeconfig.
+ */
 function writeCredentials({ control, directory, kubeconfig }: ClusterHosts): void {
   const request = "req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=bench";
   execFileSync(

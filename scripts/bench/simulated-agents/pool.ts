@@ -67,8 +67,8 @@ export class CrowdPool {
   /** Messages that have already been forwarded. */
   readonly #known = new Set<string>();
   /**
-   * Suspicion count by member name and incarnation. Suspicions beyond the expected confirmations
-   * are not forwarded.
+   * Counts the suspect messages for each member name and incarnation. Once a suspicion has the
+   * expected number of confirmations, further messages are not forwarded.
    */
   readonly #accusations = new Map<string, number>();
   /** Pending probes by sequence number. */

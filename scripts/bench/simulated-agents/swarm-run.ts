@@ -15,7 +15,7 @@ const TIMEOUT_MS = 1_800_000;
 const POLL_INTERVAL_MS = 1_000;
 const COUNT_MS = 200;
 const SERVERS = 3;
-/** Interval at which a wait logs its progress. */
+/** The interval between progress messages while the benchmark waits for a condition. */
 const PROGRESS_MS = 10_000;
 
 export interface ServiceJson {

@@ -288,8 +288,8 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /**
-   * Handles a report that a service was removed from the catalog, or that a check was removed if
-   * `serviceId` is empty. The next sync determines whether the agent must also delete its local
+   * Handles a report that a service or check was removed from the catalog. An empty `serviceId`
+   * selects the check. The next sync determines whether the agent must also delete its local
    * registration.
    */
   verifyRemoval(target: { readonly serviceId: string; readonly checkId: string }): void {
@@ -355,9 +355,8 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /**
-   * Compiles a check filter. Consul 1.8.7 detects errors other than syntax errors only when it
-   * evaluates the filter. To match Consul, this method ignores such errors if there are no checks,
-   * and otherwise throws them with a shorter message.
+   * Compiles a check filter. Syntax errors always throw. Other errors throw only if there are
+   * checks to filter, because Consul 1.8.7 detects those errors only during evaluation.
    */
   #compileCheckFilter(expression: string, hasChecks: boolean): FilterPredicate<Check> | undefined {
     try {

@@ -236,7 +236,8 @@ export class AntiEntropy implements Disposable {
     this.#readFromLeader = false;
     const found = await backend.call("Catalog.NodeServices", { node: node.node, options });
     const { value: checks } = await backend.call("Health.Node", { node: node.node, options });
-    // Compare with the current node, because its metadata may have changed during the queries.
+    // Compare with the latest local node info, because the node metadata may have changed during
+    // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
     markCatalogDifferences(local, {
       services: found.value?.services ?? [],
@@ -320,7 +321,8 @@ export class AntiEntropy implements Disposable {
     const { value } = entry;
     const service =
       value.serviceId === "" ? undefined : this.#options.local.serviceEntry(value.serviceId);
-    if (service?.inSync === false) return; // the service write failed, so the check must wait
+    // the check cannot be written until its service is in sync
+    if (service?.inSync === false) return;
     const send = (token: string): Promise<RemovedCatalogIds> =>
       this.#register({ service: undefined, checks: [entry], token });
     const token = entry.token || this.#options.serviceToken({ checkId: value.checkId });

@@ -44,7 +44,10 @@ export interface CacheEntryOptions {
 interface CacheAcl {
   /** Returns the ACL token to use for requests that do not specify a token. */
   readonly defaultToken: () => string;
-  /** How long a response may be served before the servers must authorize its token again. */
+  /**
+   * How long a cached response may be served before the servers must reauthorize the request's ACL
+   * token.
+   */
   readonly tokenTtlMs: number;
 }
 

@@ -90,8 +90,8 @@ export class CheckRuns implements Disposable {
 }
 
 /**
- * Returns the dependencies with the TLS server name set to the check's `tls_server_name`, if the
- * check has one.
+ * Applies a check's `tls_server_name`, if set, to the TLS settings in `dependencies`, and returns
+ * the result.
  */
 function withServerName(
   dependencies: CheckDependencies,

@@ -50,9 +50,8 @@ export const NO_SERVER_RETRY_DELAY_MS = 3_000;
  */
 export const SERVER_JOIN_SYNC_JITTER_MS = 3_000;
 /**
- * After a server joins, each agent delays its sync by a random time. The maximum delay is at most
- * this value times the number of pool members. The short delay in a small pool is safe, because a
- * server easily handles 100 agents per second.
+ * Maximum random sync delay after a server joins, per pool member. A value of 10 ms spreads the
+ * syncs to about 100 per second, which a server handles easily.
  */
 export const SYNC_JITTER_PER_MEMBER_MS = 10;
 /**

@@ -18,11 +18,11 @@ interface Entry<T> {
   readonly inSync: boolean;
   /**
    * The cutoff time for catalog deregistrations (see `RemovalCutoffs`). If the entry was
-   * deregistered from the catalog after this time, the agent deletes it locally and does not
-   * register it again.
+   * deregistered from the catalog after this time, the agent deletes its local copy instead of
+   * registering it again.
    *
-   * A new entry ignores all deregistrations, and a synced entry honors all of them. The value is a
-   * real timestamp only if the entry was restored from disk or if a catalog write got no response.
+   * The value is `IGNORE_REMOVALS_CUTOFF` for a new entry, and 0 for a synced entry. It is a real
+   * timestamp only if the entry was restored from disk or if a catalog write got no response.
    */
   readonly heeds: number;
   /** Unix time in milliseconds. */
@@ -110,9 +110,9 @@ export class LocalState {
   }
 
   /**
-   * Adds or replaces a service. Pass `heeds`, the time after which catalog deregistrations apply,
-   * only when restoring an existing registration. Even an unchanged service is synced again,
-   * because it may have been deregistered from the catalog.
+   * Adds or replaces a service. Even an unchanged service is synced again, because it may have been
+   * deregistered from the catalog. When restoring a registration, set `heeds` to a cutoff time: the
+   * agent ignores catalog deregistrations before that time.
    */
   setService(service: LocalService, token: string, heeds?: number): void {
     const registeredAt = heeds ?? this.#options.clock.wall();
@@ -267,9 +267,9 @@ export class LocalState {
   }
 
   /**
-   * Records that a catalog write has an unknown outcome. `at` is the time at which the write
-   * started. The agent will delete the new entries locally if they were deregistered from the
-   * catalog after that time.
+   * Records that a catalog write, started at time `at`, may or may not have been applied. If a
+   * newly registered entry is deregistered from the catalog after `at`, the agent deletes its local
+   * copy.
    */
   markMaybeWritten(
     service: ServiceEntry | undefined,

@@ -84,7 +84,10 @@ export class ReadCache implements Disposable {
     this.#entries.clear();
   }
 
-  /** Fills in the default token first, so that it is part of the key and of every refresh. */
+  /**
+   * Adds the default ACL token to a request that has no token, so that the cache key and background
+   * refreshes use that token.
+   */
   #withEffectiveToken<R extends object>(request: R): R {
     const { options } = request as { readonly options?: ReadOptions };
     const { acl } = this.#options;
@@ -117,7 +120,10 @@ export class ReadCache implements Disposable {
     this.#evictDownTo(CACHE_ENTRIES_MAX);
   }
 
-  /** Evicts least recently used entries until both limits hold. Entries with waiters stay. */
+  /**
+   * Evicts least recently used entries until the cache is within its entry and memory limits. Skips
+   * entries that a caller is waiting for.
+   */
   #evictDownTo(maxEntries: number): void {
     for (const [key, entry] of this.#entries) {
       if (this.#entries.size <= maxEntries && this.#bytes <= CACHE_MAX_BYTES) return;

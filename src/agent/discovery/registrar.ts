@@ -288,8 +288,8 @@ export class Registrar {
   }
 
   /**
-   * Adds a service to the local state. For an existing registration, `heeds` is the time after
-   * which catalog deregistrations apply.
+   * Adds a service to the local state. For a restored registration, the agent ignores catalog
+   * deregistrations that happened before the time `heeds`.
    */
   #setService(
     definition: ServiceDefinition,

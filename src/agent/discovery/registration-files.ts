@@ -196,7 +196,8 @@ export class RegistrationFiles {
   async #delete(directory: string, id: string): Promise<void> {
     const path = this.#getPath(directory, id);
     if (!this.#knownFiles.delete(path)) return;
-    // A later save must not be merged into a write that precedes the removal.
+    // Stop coalescing saves into the queued write. That write runs before this deletion, so a later
+    // save would be lost.
     this.#queuedWrites.delete(path);
     await this.#runSerialized(path, () => this.#files.remove(path));
   }

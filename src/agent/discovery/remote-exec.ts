@@ -41,9 +41,9 @@ interface Job {
 }
 
 /**
- * Runs `exec` jobs on this node. Each job is stored under a KV prefix and session that an event
- * specifies. The agent writes the acknowledgement, output and exit code to keys that the session
- * locks, so these keys are deleted when the session ends. The key layout matches Consul.
+ * Runs `exec` jobs on this node. An event specifies the job's KV prefix and the client's session.
+ * The agent writes the acknowledgement, output and exit code to keys locked by that session, so the
+ * keys are deleted when the session ends. The key layout matches Consul.
  */
 export class RemoteExec implements AsyncDisposable {
   readonly #options: RemoteExecOptions;

@@ -17,8 +17,9 @@ interface CutoffEntry {
 export const NOTHING_REMOVED: RemovedCatalogIds = { services: [], checks: [] };
 
 /**
- * Returns, for each entry of a registration, the time after which catalog deregistrations apply to
- * the entry. Returns `undefined` if all entries ignore deregistrations.
+ * Returns the cutoff time of the service and of each check in a registration. Catalog
+ * deregistrations before an entry's cutoff are ignored. Returns `undefined` if all entries ignore
+ * every deregistration.
  */
 export function buildRemovalCutoffs(
   service: CutoffEntry | undefined,
@@ -40,8 +41,8 @@ export function buildRemovalCutoffs(
 }
 
 /**
- * Reports whether a failed catalog write may still have been applied. In that case, a missing
- * catalog entry may have been written and then deregistered.
+ * Reports whether a failed catalog write may still have been applied, as after a timeout or a loss
+ * of leadership.
  */
 export function mayHaveBeenApplied(error: unknown): boolean {
   return (

@@ -38,8 +38,8 @@ export function toLocalService(definition: ServiceDefinition, node: string): Loc
 }
 
 /**
- * Returns a service's weights with defaults applied. A passing weight of 0 becomes 1. That value
- * can only come from a sidecar definition, whose weights are not validated.
+ * Returns a service's weights with defaults applied. Sidecar weights are not validated, so the
+ * passing weight can be 0, in which case it is changed to 1.
  */
 function withDefaultWeights(configured: ServiceDefinition["weights"]): LocalService["weights"] {
   return configured === undefined

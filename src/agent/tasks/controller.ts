@@ -26,7 +26,10 @@ export interface ControllerOptions {
   readonly logger: Logger;
   readonly driver: TaskLifecycle;
   readonly registrations: TaskRegistrar;
-  /** Whether a previous run of the agent may have advanced the task beyond its recorded status. */
+  /**
+   * Whether the task was assigned before the agent restarted. If so, the task may be further along
+   * than its recorded status shows.
+   */
   readonly isInherited: boolean;
   /** Resolves once all removed tasks that had the same slot as this task have stopped. */
   waitForSlot?(signal: AbortSignal): Promise<void>;

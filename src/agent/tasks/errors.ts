@@ -8,9 +8,8 @@ export interface TaskErrorOptions {
 }
 
 /**
- * A task failure that an immediate retry cannot fix. The message becomes the task's error. If the
- * task is configured to retry such failures, the message is shown in the status of the waiting
- * container instead.
+ * A task failure that an immediate retry cannot fix. The message is reported as the task's error
+ * or, if the task retries such failures, in the waiting container's status.
  */
 export class TaskError extends KvorumError {
   override readonly name = "TaskError";

@@ -16,7 +16,7 @@ export interface ExpandedSpec {
   readonly context: ExpansionContext;
 }
 
-/** Returns the spec of the container that an assignment selects, without expanding it. */
+/** Returns the unexpanded container spec of a task assignment. */
 export function getContainerSpec({ task, run }: TaskAssignment): ContainerSpec {
   return run?.spec ?? task.spec.ContainerSpec ?? {};
 }

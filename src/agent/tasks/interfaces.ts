@@ -64,9 +64,9 @@ export interface SharedNetworks {
   /** The file of the network namespace from which this node reaches its containers. */
   readonly namespace?: string;
   /**
-   * The host's DNS servers, which containers use for names that the gateway resolver does not know.
-   * `undefined` if there is no gateway resolver, in which case the engine resolves only local
-   * containers.
+   * The host's DNS servers, which containers use for names that the agent's resolver does not know.
+   * `undefined` if the agent does not serve DNS to containers, in which case they can resolve only
+   * containers on the same node.
    */
   readonly nameServers: readonly string[] | undefined;
   /**
@@ -86,8 +86,8 @@ export interface SharedNetworks {
    */
   expect(networkId: string, address: string): void;
   /**
-   * Reports the addresses (without prefix lengths) that local containers hold on a network at agent
-   * startup. This node's other addresses are released.
+   * Releases this node's addresses on a network, except for those in `addresses`, which local
+   * containers still use. The addresses have no prefix lengths. Called at agent startup.
    */
   keepAddresses(networkId: string, addresses: ReadonlySet<string>): Promise<void>;
   /** Publishes the DNS names of the local container with this address (without a prefix length). */
@@ -109,10 +109,10 @@ export interface TaskAssignment {
 
 export type RunAssignment = Required<TaskAssignment>;
 
-/** One run of a container. Each restart in place is a new run. */
+/** One execution of a container, from start to exit. Each restart of the container is a new run. */
 export interface ContainerRun {
   readonly name: string;
-  /** The number of earlier runs. */
+  /** Zero-based index of this run, which equals the container's restart count. */
   readonly number: number;
   readonly spec: ContainerSpec;
   readonly sandbox: TaskSandbox;
@@ -127,7 +127,7 @@ export interface RunLogOptions extends TaskLogOptions {
 
 /** The network and volumes that the containers of a supervised task share. */
 export interface TaskSandbox {
-  /** Differs whenever the sandbox has been recreated or restarted. */
+  /** The sandbox's ID. It changes whenever the sandbox is recreated or restarted. */
   readonly id: string;
   /** Empty if the task uses the node's network. */
   readonly address: string;
@@ -197,8 +197,9 @@ export interface TaskLifecycle {
   /** Prepares everything that the task needs to start. */
   prepare(work: TaskAssignment, signal: AbortSignal): Promise<void>;
   /**
-   * Starts the task and resolves once it is running and passes its health check, if any. Resolves
-   * to `undefined` if it exited first; `ended` returns the exit status. Never starts a task twice.
+   * Starts the task and resolves once it is running and has passed its health check, if any.
+   * Resolves to `undefined` if the task exits before then; call `ended` for the exit status. Never
+   * starts a task twice.
    */
   start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined>;
   /** Resolves when the task has exited. */
@@ -247,7 +248,10 @@ export interface TaskDriver extends TaskLifecycle {
   listTaskIds(): Promise<readonly string[]>;
   /** Removes the cluster networks that are not in `ids`, since no local task uses them. */
   keepNetworks(ids: ReadonlySet<string>): Promise<void>;
-  /** Repairs drift between the tasks and the host. `ended` lists the tasks that must not run. */
+  /**
+   * Reconciles the containers or processes on the host with the assigned tasks. The tasks in
+   * `ended` must not be running.
+   */
   reconcile?(ended: readonly TaskRow[]): Promise<void>;
   /** Returns the optional features that the driver lacks on this node. Polled periodically. */
   missingCapabilities?(): Promise<MissingCapabilities>;

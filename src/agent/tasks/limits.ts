@@ -98,7 +98,10 @@ export const MAX_NAME_SERVERS = 3;
 export const SANDBOX_IDLE_MS = 1_000;
 /** Delay before retrying after the engine rejects a sandbox operation. */
 export const SANDBOX_RETRY_MS = 60_000;
-/** Delay before the second restart in place. Doubles up to the maximum, as in Kubernetes. */
+/**
+ * Initial backoff for container restarts. The first restart is immediate, and the delay then
+ * doubles from this value up to the maximum, as in Kubernetes.
+ */
 export const RESTART_BACKOFF_MIN_MS = 10_000;
 export const RESTART_BACKOFF_MAX_MS = 300_000;
 /** A container that has run for this long restarts immediately. */
@@ -118,7 +121,10 @@ export const START_FAILED_EXIT_CODE = 128;
 export const MIN_STOP_GRACE_MS = 2_000;
 /** Timeout for all post-start hooks of a container. */
 export const POST_START_TIMEOUT_MS = 3_600_000;
-/** Maximum interval of a readiness probe until it first succeeds, so that rollouts wait less. */
+/**
+ * Until a readiness probe first succeeds, its interval is capped at this value to speed up
+ * rollouts.
+ */
 export const FIRST_READINESS_INTERVAL_MS = 1_000;
 /** Maximum length of a DNS label. */
 export const MAX_HOSTNAME_LENGTH = 63;

@@ -60,7 +60,10 @@ export function listPayloads({
   );
 }
 
-/** A payload that was written with the agent's user as its owner, instead of `uid` and `gid`. */
+/**
+ * A secret or config file that the agent lacked the privilege to chown to `uid` and `gid`. The
+ * agent's user still owns the file.
+ */
 export interface UnownedPayload extends Pick<TaskPayload, "kind" | "name" | "file" | "mode"> {
   readonly uid: number;
   readonly gid: number;

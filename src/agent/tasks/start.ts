@@ -271,7 +271,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   };
 }
 
-/** Creates the parts of the task manager that serve supervised tasks and their volumes. */
+/** Creates the task manager's dependencies for supervising containers and removing volumes. */
 function createTaskServices(
   { platform, logger, port, nodeId, node, directory }: RunnerOptions,
   drivers: Pick<TaskManagerOptions, "getDriver"> & {

@@ -35,7 +35,10 @@ export interface TaskManagerOptions {
   readonly drivers: readonly TaskDriver[];
   /** Returns the driver that runs a task. */
   getDriver(task: TaskRow): TaskDriver;
-  /** Returns the task's driver itself, or a supervisor on top of it. */
+  /**
+   * Returns the object that runs the task: a `TaskSupervisor` for a supervised task, and otherwise
+   * the task's driver.
+   */
   createLifecycle(work: TaskAssignment): TaskLifecycle;
   readonly records: Pick<TaskRecords, "prune">;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
@@ -256,9 +259,9 @@ export class TaskManager {
   }
 
   /**
-   * Waits until the task's slot is free of old tasks that the planner does not know about: tasks
-   * erased by a snapshot restore, leftovers of an earlier agent run, and tasks of a removed service
-   * with the same name.
+   * Waits for old tasks in the same slot to stop. The planner does not know about these tasks if a
+   * snapshot restore erased them, an earlier agent process left them, or their service was removed
+   * and recreated.
    */
   async #waitForSlot(task: TaskRow, driver: TaskDriver, signal: AbortSignal): Promise<void> {
     // Let the caller finish applying the assignments that contain this task.

@@ -3,7 +3,10 @@ import type { MeasuredTask, UsageTarget } from "../usage/index.ts";
 import { getProcessId } from "./process/record.ts";
 import type { TaskManager } from "./tasks.ts";
 
-/** Lists the live tasks and their running containers. `processDirectory` is the process driver's. */
+/**
+ * Lists the live tasks and their running containers. `processDirectory` is the parent directory of
+ * the process tasks' state directories.
+ */
 export function listMeasuredTasks(
   tasks: TaskManager,
   processDirectory: string,

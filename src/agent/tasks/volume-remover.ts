@@ -8,7 +8,10 @@ export interface VolumeRemoverOptions {
   readonly logger: Logger;
   /** Deletes a volume's data. A volume that does not exist is not an error. */
   removeData(volume: VolumeRow): Promise<void>;
-  /** Tells the leader that the data is gone, so that it deletes the row. */
+  /**
+   * Notifies the leader that a volume's data was deleted, so that the leader removes the volume
+   * from the store.
+   */
   report(volumeId: string): Promise<unknown>;
 }
 

@@ -1,13 +1,19 @@
-/** The delay before a sample that an event triggers, and between an agent's first two readings. */
+/**
+ * Delay between an event, such as a task assignment, and the usage sample that it triggers. Also
+ * the interval between an agent's first two readings.
+ */
 export const PROMPT_SAMPLE_DELAY_MS = 1_000;
 
-/** The period over which agents spread their first reports to a new leader, per cluster member. */
+/**
+ * Jitter per cluster member for the first usage report to a new leader. The maximum jitter is this
+ * value times the number of members.
+ */
 export const NEW_LEADER_SPREAD_MS_PER_MEMBER = 10;
 
-/** Number of task histories in one backfill call, which is then about 120 KB. */
+/** Number of task histories per backfill request. A full request is about 120 KB. */
 export const BACKFILL_BATCH_TASKS = 50;
 
-/** Number of containers read between yields to the event loop. They take about 3 ms. */
+/** Number of containers to sample before yielding to the event loop. One batch takes about 3 ms. */
 export const CONTAINER_READ_BATCH = 32;
 
 /** Timeout for a request to the engine's stats API. Older engines respond once per second. */

@@ -67,12 +67,17 @@ export class UsageMonitor implements Disposable {
     };
   }
 
-  /** Ends the long wait of an idle node, because it has been assigned a task. */
+  /**
+   * Schedules the next sample early, because an idle node samples infrequently and this node now
+   * has a task.
+   */
   notifyTasksAssigned(): void {
     this.#hasten(PROMPT_SAMPLE_DELAY_MS);
   }
 
-  /** Ends the long wait of an idle node, because the leader may have no data from it. */
+  /**
+   * Schedules the next sample early, because the new leader may have no usage data for this node.
+   */
   notifyLeaderChanged(): void {
     const { random, members } = this.#options;
     const spreadMs = random.int(1 + members() * NEW_LEADER_SPREAD_MS_PER_MEMBER);

@@ -7,7 +7,7 @@ import { BACKFILL_BATCH_TASKS } from "./limits.ts";
 export interface UsageReporterOptions {
   readonly agentId: string;
   readonly node: string;
-  /** Must use the agent's own token. */
+  /** The RPC backend. It must authenticate with the agent's own ACL token. */
   readonly backend: Pick<Backend, "call">;
   readonly clock: Pick<Clock, "now">;
   readonly logger: Logger;
@@ -15,7 +15,10 @@ export interface UsageReporterOptions {
 
 const WRITE = { datacenter: "", token: "" } as const;
 
-/** Sends samples to the leader, one call at a time, and the history whenever the leader lacks it. */
+/**
+ * Sends usage samples to the leader, with at most one request in flight. Also backfills the node's
+ * usage history if the leader is missing samples.
+ */
 export class UsageReporter {
   readonly #options: UsageReporterOptions;
   readonly #log: NodeUsageLog;
@@ -27,7 +30,10 @@ export class UsageReporter {
     this.#log = log;
   }
 
-  /** Sends a sample, unless a call is in progress. A later backfill delivers lost samples. */
+  /**
+   * Sends a sample to the leader. If a request is already in flight, the sample is skipped and sent
+   * later in a backfill.
+   */
   async send(sample: NodeSample): Promise<void> {
     if (this.#isSending) {
       this.#leaderHasGap = true;

@@ -10,7 +10,10 @@ interface Reading extends UsageCounters {
   readonly at: number;
 }
 
-/** Readings by container ID or process directory. Both change when a container is replaced. */
+/**
+ * Counter readings, keyed by container ID or process directory. A replacement container therefore
+ * never inherits its predecessor's reading.
+ */
 type Readings = ReadonlyMap<string, Reading>;
 
 /** Turns the counters of containers and processes into samples. */
@@ -24,7 +27,10 @@ export class TaskSampler {
     this.#clock = clock;
   }
 
-  /** Returns a sample for each task whose running containers were all read by the last call too. */
+  /**
+   * Returns a usage sample for each task. Rates need two readings, so a task is omitted unless the
+   * previous call also read all of its running containers.
+   */
   async sample(
     tasks: readonly MeasuredTask[],
     engine: LocalTasks["engine"],

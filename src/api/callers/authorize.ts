@@ -19,29 +19,33 @@ export type Privilege =
    */
   | "registration"
   /**
-   * Requires an administrator in a restricted swarm. With default-deny ACLs, the ACL check applies
-   * instead.
+   * Requires the caller to be an administrator if the swarm has `--restrict-access` enabled. If
+   * default-deny ACLs are enabled, the ACL check replaces this requirement.
    */
   | "admin"
   /** Like `admin`, for routes that fall back to the agent's own token if the request has none. */
   | "engine"
   /** Like `admin`, for routes that check no ACL token and therefore cannot rely on ACLs. */
   | "bootstrap"
-  /** Like `admin`, but also enforced outside a swarm, for routes that create or join one. */
+  /**
+   * Like `admin`, but also enforced when the node is not in a swarm. Used for the routes that
+   * create or join a swarm.
+   */
   | "enroll";
 
 export interface CallerPolicy extends TrustedSites {
   /** `http_config.allow_admin_from`. */
   readonly adminNetworks: readonly Subnet[];
-  /** ACLs are enabled with `default_policy = "deny"`. */
+  /** True if ACLs are enabled with `default_policy = "deny"`. */
   readonly aclsDenyByDefault: boolean;
   /** `enable_script_checks`. */
   readonly runsScriptChecks: boolean;
   /**
-   * Returns false if the cluster is known to be unrestricted, so the caller need not be identified.
+   * Returns false if `--restrict-access` is known to be disabled, in which case the caller need not
+   * be identified.
    */
   mayBeRestricted(): boolean;
-  /** Resolves with whether the cluster is restricted. May query the leader. */
+  /** Resolves to true if the cluster has `--restrict-access` enabled. May query the leader. */
   isRestricted(): Promise<boolean>;
 }
 

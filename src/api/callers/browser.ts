@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 
-/** The sites whose pages may use privileged routes. */
+/** The websites that are allowed to call privileged routes from a browser. */
 export interface TrustedSites {
   /** Names of this agent, in lower case. `*.example` matches all subdomains. */
   readonly ownNames: readonly string[];
@@ -63,10 +63,12 @@ function isTrustedOrigin(
 }
 
 /**
- * Reports whether a request comes from a browser. Browsers send no `Sec-Fetch-*` headers over plain
- * HTTP, and a page can replace `User-Agent`, but a page cannot remove `Accept-Language`. Two other
- * clients resemble browsers: Node's `fetch` sends `Accept-Language` with only `Sec-Fetch-Mode`, and
- * PowerShell sends a browser-like `User-Agent`.
+ * Reports whether a request comes from a browser. `Accept-Language` is the most reliable sign:
+ * browsers omit `Sec-Fetch-*` over plain HTTP and a page can replace `User-Agent`, but a page
+ * cannot remove `Accept-Language`.
+ *
+ * Two similar clients are excluded. Node's `fetch` sends `Accept-Language` together with
+ * `Sec-Fetch-Mode`, and PowerShell sends a browser-like `User-Agent`.
  */
 function isBrowser(headers: IncomingHttpHeaders): boolean {
   if (headers["sec-fetch-site"] !== undefined || headers.referer !== undefined) return true;

@@ -69,7 +69,8 @@ function describeCause(error: unknown, endpoint: Endpoint): string {
   const code = getSystemErrorCode(error);
   if (code === "ECONNRESET")
     return error.message === "socket hang up" ? "EOF" : "read: connection reset by peer";
-  // In TLS 1.3, a client certificate is rejected after the handshake.
+  // Check for TLS errors here too, because in TLS 1.3 the server rejects a client certificate only
+  // after the handshake has completed.
   const refused = describeTlsError(error);
   if (refused !== undefined) return refused;
   return endpoint.kind === "unix" ? describeDialError(error, endpoint.path, "unix") : error.message;

@@ -1,6 +1,6 @@
 import type { Location } from "./diagnostics.ts";
 
-/** Number of characters of a string that cost as much as one value. */
+/** A string counts as one value against the budget for every this many characters. */
 const CHARACTERS_PER_VALUE = 32;
 
 /**
@@ -18,8 +18,9 @@ export class BudgetExceededError extends Error {
 }
 
 /**
- * Limits the total work of loading a project, measured in values. The limits on single files and
- * values do not suffice, because aliases, `include`, `extends` and variables multiply them.
+ * Limits the total number of YAML values that are processed while a project is loaded. Per-file
+ * limits are not enough, because aliases, `include`, `extends` and variables can multiply the size
+ * of the input.
  */
 export class ExpansionBudget {
   #remaining: number;
@@ -28,13 +29,13 @@ export class ExpansionBudget {
     this.#remaining = values;
   }
 
-  /** Throws `BudgetExceededError` if fewer than `values` remain. */
+  /** Deducts `values` from the budget. Throws `BudgetExceededError` if the budget is exceeded. */
   spend(values: number, at: Location): void {
     this.#remaining -= values;
     if (this.#remaining < 0) throw new BudgetExceededError(at);
   }
 
-  /** Spends the size of a value that consists of strings, bytes, arrays, maps and objects. */
+  /** Deducts the size of a value from the budget, including all nested values. */
   spendOn(value: unknown, at: Location): void {
     if (this.#remaining === Number.POSITIVE_INFINITY) return;
     if (typeof value === "string" || value instanceof Uint8Array)

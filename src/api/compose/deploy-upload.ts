@@ -11,7 +11,7 @@ import { isProjectObject, locateFailure, planCleanup, planUp, type ResolvedImage
 import { STACK_IMAGE_LABEL } from "./translate/context.ts";
 import type { Workload } from "./translate/project.ts";
 
-/** The cluster as the caller's token sees it. */
+/** A client for the cluster that acts with the caller's ACL token. */
 export interface ClusterClient {
   readNamespace(name: string): Promise<NamespaceContents>;
   countNodes(): Promise<number>;
@@ -20,7 +20,10 @@ export interface ClusterClient {
 }
 
 export interface UploadPlan {
-  /** Identifies the planned changes, so that a deployment can require the plan that was reviewed. */
+  /**
+   * A hash of the planned changes. A deployment can pass this ID to ensure that the plan has not
+   * changed since it was reviewed.
+   */
   readonly id: string;
   readonly request: ApplyRequest;
   readonly objects: readonly AppliedObject[];
@@ -59,7 +62,10 @@ export async function planUpload(
   };
 }
 
-/** Applies a request. Rejects with a `ComposeError` at the line of a refused object. */
+/**
+ * Applies a request to the cluster. If the leader rejects an object, rejects with a `ComposeError`
+ * that points to the line defining that object.
+ */
 export async function applyWorkload(
   cluster: ClusterClient,
   workload: Workload,
@@ -73,7 +79,10 @@ export async function applyWorkload(
   }
 }
 
-/** Returns the deployed image of each service whose tag is unchanged, which keeps its digest. */
+/**
+ * Returns the currently deployed image of each service whose image tag is unchanged. Reusing that
+ * image keeps the service pinned to the same digest.
+ */
 function listDeployedImages(
   workload: Workload,
   current: NamespaceContents,
@@ -99,7 +108,8 @@ function listUnusedObjects(
   const services = current.services.flatMap((row) => {
     const action = actions.get(`service ${row.spec.Name}`);
     if (action === "remove" || action === "replace") return [];
-    // After an update, a rollback needs the objects of the spec that is current now.
+    // An update turns the current spec into the previous spec, so its objects must be kept for a
+    // rollback.
     return [action === "update" ? { ...row, previousSpec: row.spec } : row];
   });
   const { remove = [] } = planCleanup(name, { ...current, services });

@@ -22,7 +22,10 @@ export const MAX_SERVICE_PORTS = 2 * 65_535;
 export const MAX_ERRORS = 100;
 /** Maximum size of an uploaded Compose or env file, which an agent parses without yielding. */
 export const MAX_UPLOAD_TEXT_BYTES = 256 * 1024;
-/** The `ExpansionBudget` of an uploaded project. A Compose file of 100 kB uses about a third. */
+/**
+ * The `ExpansionBudget` of an uploaded project. A 100 kB Compose file uses about a third of this
+ * budget.
+ */
 export const UPLOAD_BUDGET_VALUES = 500_000;
 /** Maximum number of services, secrets and configs in an uploaded project. */
 export const MAX_UPLOAD_OBJECTS = 1_000;

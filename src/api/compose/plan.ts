@@ -190,7 +190,10 @@ function listVolumes({ project }: Workload, spec: ServiceSpec): VolumeSpec[] {
   }));
 }
 
-/** Returns the existing volume's spec if its driver differs, because the driver is immutable. */
+/**
+ * Returns the volume spec to apply. A volume's driver is immutable, so if the volume exists with a
+ * different driver, warns and returns the existing spec.
+ */
 function keepExistingVolume(
   volume: VolumeSpec,
   { service }: TranslatedService,
@@ -319,7 +322,10 @@ interface OwnedRow {
   readonly spec: { readonly Name: string; readonly Owner?: Owner };
 }
 
-/** Reports whether a project created an object. A Kubernetes namespace can have the same name. */
+/**
+ * Reports whether the named Compose project owns an object. The namespace alone is not enough,
+ * because a Kubernetes namespace can have the same name as the project.
+ */
 export function isProjectObject(name: string, { spec: { Owner } }: OwnedRow): boolean {
   return Owner?.FrontEnd === "compose" && Owner.Name === name;
 }

@@ -61,8 +61,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     return { state: "blocked", detail: updateStatus.message, lastExit };
   if (updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused")
     return { state: "failed", detail: `${updateStatus.message}: ${detail}`, lastExit };
-  // The planner shuts a task down and creates its replacement in one commit. If the newest task of
-  // a slot is shut down, no replacement is coming.
+  // The planner shuts down a task and creates its replacement in the same commit. So if a slot's
+  // newest task is shut down, the task will not be replaced.
   const isAbandoned = (task: TaskRow): boolean =>
     !isTaskLive(task) && task.desiredState === "shutdown";
   if (count((task) => isAbandoned(task) && ["failed", "rejected"].includes(task.status.state)) > 0)

@@ -91,7 +91,10 @@ function checkObjectCount({
     );
 }
 
-/** Reports the keys that need the project's directory on a machine. */
+/**
+ * Reports the keys, such as `build`, that depend on a local project directory. An uploaded project
+ * has no such directory.
+ */
 function checkLocalDependencies({ document }: Project, diagnostics: Diagnostics): void {
   for (const service of Object.values(document.services ?? {})) {
     const { build, image, volumes = [] } = service;

@@ -95,7 +95,10 @@ function isAgentRoute(route: Route): boolean {
   return own;
 }
 
-/** Counts the rows of the agent's lists, by route, to detect whether ACLs hide any of them. */
+/**
+ * Maps each list route to a function that counts its unfiltered rows. The count shows whether ACLs
+ * have hidden any rows.
+ */
 const LIST_SIZES: Readonly<
   Record<string, (agent: AgentApi, call: Call) => number | Promise<number>>
 > = {

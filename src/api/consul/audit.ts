@@ -6,7 +6,10 @@ import { redactUrlTokens } from "./redact.ts";
 import type { RouteContext } from "./route.ts";
 
 const READ_METHODS = ["GET", "HEAD", "OPTIONS"];
-/** Carries the data of an open stream. The request that opened the stream is audited instead. */
+/**
+ * The path prefix of requests that carry the data of an open stream. These requests are not audited
+ * as writes, because the request that opened the stream already was.
+ */
 const STREAM_DATA_PATH = "/v1/workload/stream/";
 
 /** Writes an audit record for a completed request that was a write or was denied. */

@@ -10,7 +10,10 @@ export class CertificateExpiryMetric implements Disposable {
     this.#platform = platform;
   }
 
-  /** Starts reporting a PEM certificate in place of the previous one. */
+  /**
+   * Starts reporting the expiry of this PEM certificate, and stops reporting the previous
+   * certificate.
+   */
   track(certificate: string | Uint8Array): void {
     // An `auto_encrypt` client has no certificate until the servers issue one.
     if (certificate.length === 0) return;

@@ -91,8 +91,8 @@ class FastPathConnection implements CallSource {
   #partialHead: { readonly bytes: Buffer; readonly late: Disposable } | undefined;
   #onDisconnect: (() => void) | undefined;
   /**
-   * How many leading bytes of the next response were already sent to probe a half-closed
-   * connection.
+   * The number of bytes of the next response that have already been sent. Those bytes were sent
+   * early to check whether a half-closed client is still reading.
    */
   #probedBytes = 0;
 
@@ -147,8 +147,8 @@ class FastPathConnection implements CallSource {
   }
 
   /**
-   * Handles data in the shared read buffer. After handoff, it pushes the data to the socket's
-   * stream, in case the HTTP parser reads from there.
+   * Handles data in the shared read buffer. If node:http has taken over the connection, pushes the
+   * data to the socket's stream, from which the HTTP parser may read.
    */
   readonly #onSharedRead = (bytes: Buffer): boolean => {
     if (this.#handedOff) return this.#socket.push(Buffer.from(bytes));
@@ -174,7 +174,7 @@ class FastPathConnection implements CallSource {
       this.#handOffWhenComplete(Buffer.from(chunk));
   };
 
-  /** Hands a request to node:http once its head is complete. */
+  /** Transfers the connection to node:http once the request line and headers are complete. */
   #handOffWhenComplete(more: Buffer): void {
     const bytes =
       this.#partialHead === undefined ? more : Buffer.concat([this.#partialHead.bytes, more]);

@@ -75,9 +75,12 @@ export type CachedMethod =
   | "Health.ServiceNodes"
   | "Query.Execute";
 
-/** The client's cache directives. They apply only to entries without background refresh. */
+/**
+ * The client's `Cache-Control` directives. They do not apply to cache entries that are refreshed in
+ * the background.
+ */
 export interface CacheControl {
-  /** Older entries are fetched again. `undefined` means no limit. */
+  /** A cache entry that is older than this is fetched again. `undefined` means no limit. */
   readonly maxAgeMs: number | undefined;
   /** Maximum age of an entry that may be served if fetching it again fails. */
   readonly staleIfErrorMs: number;

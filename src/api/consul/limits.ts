@@ -32,8 +32,9 @@ export const HALF_OPEN_PROBE_DELAYS_MS = [20, 10, 100, 1_000, 10_000, 60_000] as
 export const MAX_JSON_BYTES = 2 * 1024 * 1024;
 
 /**
- * As in Consul, a value sent with chunked encoding may exceed the KV size limit. Its size is still
- * capped at this multiple of the limit, because the value is held in memory.
+ * A KV value that is sent with chunked encoding may be up to this many times the KV size limit.
+ * Consul also lets such values exceed the limit, but a cap is needed because the value is held in
+ * memory.
  */
 export const CHUNKED_VALUE_LIMIT_FACTOR = 4;
 
@@ -100,8 +101,8 @@ export const MAX_CPU_PROFILE_SECONDS = 120;
 export const DEFAULT_JOURNAL_PAGE_SIZE = 200;
 export const MAX_JOURNAL_PAGE_SIZE = 5_000;
 /**
- * Page size for clients that follow the journal. The size exceeds the journal's capacity, so that a
- * page is never truncated. Truncation would drop the oldest events.
+ * Page size for clients that stream the journal. It is larger than the journal's capacity, because
+ * a truncated page would drop the oldest events.
  */
 export const JOURNAL_FOLLOW_PAGE_SIZE = 1_000_000;
 /** Interval between heartbeats on an idle stream, which tell the client that the agent is alive. */
@@ -113,7 +114,10 @@ export const MAX_WATCHES_PER_STREAM = 4_096;
  * large responses could exceed the maximum string length.
  */
 export const MAX_EVENT_BATCH_CHARS = 256 * 1024 * 1024;
-/** Maximum number of watches in a resumable stream, whose event IDs contain one index per watch. */
+/**
+ * Maximum number of watches in a resumable stream. The limit is low because each event ID contains
+ * the index of every watch.
+ */
 export const MAX_RESUMABLE_WATCHES = 32;
 /**
  * Delay before a watch repeats a query that returned no change. After an error, such as a missing

@@ -4,8 +4,8 @@ import type { RouteContext } from "./route.ts";
 import type { LiveBody } from "./route-response.ts";
 
 /**
- * Streams the agent's log. Logging must not block on a slow client, so lines are dropped instead.
- * Once the client catches up, a warning reports how many were dropped.
+ * Streams the agent's log. If the client is too slow, lines are dropped so that logging never
+ * blocks. Once the client catches up, a warning reports how many lines were dropped.
  */
 export function streamLog(
   { log, clock }: RouteContext["platform"],

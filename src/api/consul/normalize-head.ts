@@ -43,8 +43,8 @@ function unfoldHeaders(lines: readonly string[]): readonly string[] {
 }
 
 /**
- * Returns whether a line duplicates an earlier one. Conflicting lengths are not duplicates, so the
- * request is still rejected.
+ * Returns whether a header line repeats an earlier one. `Content-Length` headers with different
+ * values do not count as duplicates, so node:http still rejects such a request.
  */
 function isDuplicateLine(lines: readonly string[], at: number): boolean {
   const bare = (line = ""): string => line.toLowerCase().replaceAll(/[ \t]/g, "");

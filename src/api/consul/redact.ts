@@ -1,8 +1,8 @@
 /** Legacy ACL endpoints identify a token by its secret. */
 const BY_SECRET = /^(\/v1\/acl\/(?:create|update|destroy|info|clone)\/)([^/?]+)/;
 /**
- * Current ACL endpoints take an accessor ID, but users sometimes pass the secret by mistake. The
- * first 8 characters are enough to identify the token.
+ * Matches a token ID in a path, so that all but its first 8 characters can be redacted. The ID
+ * should be an accessor ID, but users sometimes pass the secret by mistake.
  */
 const BY_ID = /^(\/v1\/acl\/token\/[^/?]{0,8})([^/?]+)/;
 

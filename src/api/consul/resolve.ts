@@ -20,9 +20,10 @@ export type ResolvedTarget =
 const MALFORMED: ResolvedTarget = { kind: "malformed" };
 
 /**
- * Resolves a request target like Go's `ServeMux`, for both Koa and the fast path. Unlike Consul,
- * this function does not decode escapes before cleaning the path, and does not reject unprintable
- * characters. Consul's behavior makes it impossible to read or delete some stored names.
+ * Resolves a request target like Go's `ServeMux`, for both Koa and the fast path.
+ *
+ * Consul decodes escapes before cleaning the path and rejects unprintable characters, which makes
+ * some stored names impossible to read or delete. This function deliberately does neither.
  */
 export function resolveRequestTarget(url: string, table: RouteTable): ResolvedTarget {
   const target = parseTarget(url);

@@ -14,12 +14,15 @@ const UNSUPPORTED_SCOPES = Object.entries({
   peer: "Cluster peering is not supported",
 });
 
-/** Query parameters that narrow a result, and must therefore never be ignored. */
+/**
+ * Query parameters that filter a result. A route that does not support them must reject them,
+ * because ignoring them would return too many rows.
+ */
 const FILTERS = ["filter", "node-meta"];
 
 /**
- * Throws `bad-request` if the call selects another scope, requests service mesh data, or has a
- * filter that the route lacks.
+ * Throws `bad-request` if the request selects a namespace, partition or peer, asks for service mesh
+ * data, or uses a filter that the route does not support.
  */
 export function rejectUnsupportedScope(route: Route, { query }: Call): void {
   if (query === Query.NONE) return;

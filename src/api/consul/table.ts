@@ -28,8 +28,8 @@ export class RouteTable {
   readonly #exact = new Map<string, RouteMatch>();
   readonly #subtrees = new Map<string, RouteMatch>();
   /**
-   * Path prefixes that have no longer prefix registered below them. A lookup can stop as soon as it
-   * matches such a prefix.
+   * The registered path prefixes that are not a prefix of any other registered prefix. A lookup can
+   * stop as soon as it matches one of them.
    */
   readonly #leaves = new Set<string>();
   readonly #maxSlashes: number;

@@ -3,9 +3,9 @@ import { getLatencyMetricName } from "./run.ts";
 import type { Endpoint } from "./table.ts";
 
 /**
- * Latency histograms for all routes, registered at startup under Consul's names, such as
- * `http.GET.v1.kv._`. Current Consul replaced them with `api.http`, which has the route in its
- * labels. Its series are registered on first use.
+ * Latency histograms for all routes. The legacy per-route metrics, such as `http.GET.v1.kv._`, are
+ * registered at startup. Current Consul reports a single `api.http` metric with route labels, and
+ * each of those series is registered on first use.
  */
 export class RouteLatencyMetrics {
   readonly #byEndpoint = new Map<Endpoint, ReadonlyMap<string, Histogram>>();

@@ -5,9 +5,9 @@ import type { Call } from "./call.ts";
 import type { RouteContext } from "./route.ts";
 
 /**
- * Runs a read that is open to all callers, but that includes the orchestrator's objects only for
- * administrators. Calls `read` without them if this agent or a server denies that access, as the
- * servers of a restricted swarm do for workers.
+ * Runs a read whose result includes orchestrator objects only for administrators. If this agent or
+ * a server denies access to those objects, calls `read` without them. For example, servers deny
+ * that access to workers when `--restrict-access` is enabled.
  */
 export async function withWorkloadAccess<T>(
   { source: { request }, token }: Call,

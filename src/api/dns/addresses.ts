@@ -46,9 +46,10 @@ function usesWanAddress(datacenter: string, identity: DnsIdentity): boolean {
 
 /**
  * Selects an address as Consul does: the tagged IPv4 address for A queries, the tagged IPv6 address
- * for AAAA queries, and IPv6 before IPv4 for other types. Falls back to the default address, even
- * if its IP family does not match the query. In that case the response has no record, and the
- * node's address is not used as a fallback for a service.
+ * for AAAA queries, and IPv6 before IPv4 for other types.
+ *
+ * Without a suitable tagged address, returns the default address. If that address has the wrong IP
+ * family, the response has no record, and a service does not fall back to its node's address.
  */
 function selectAddress(type: number, { usual, v4, v6 }: AdvertisedAddresses): string {
   if (type !== RECORD_TYPE.A && v6 !== "") return v6;

@@ -149,7 +149,8 @@ function* fillService(
   context: ResolveContext,
 ): AnswerSteps<void> {
   const { service, tag, variant, datacenter } = parsed;
-  // Ingress gateways are bound to services by config entries, which are not supported yet.
+  // Return NXDOMAIN for ingress lookups. They depend on ingress gateway config entries, which are
+  // not supported yet.
   if (variant === "ingress") return setNegativeResponse(reply, RCODE.nameError, context);
   const found: LookupResult = yield {
     kind: "instances",

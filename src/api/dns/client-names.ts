@@ -11,8 +11,8 @@ import { truncateReply } from "./truncate.ts";
  */
 export interface ClientNames {
   /**
-   * Returns the name's addresses for the client at `ip`, or `undefined` if the name does not exist
-   * for it.
+   * Returns the addresses that a name resolves to for the client at `ip`, or `undefined` if that
+   * client cannot see the name.
    */
   find(name: string, ip: string): readonly string[] | undefined;
 }

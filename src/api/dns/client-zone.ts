@@ -5,7 +5,10 @@ import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
 import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
 import { truncateReply } from "./truncate.ts";
 
-/** Maximum number of aliases to follow, which also ends a cycle. */
+/**
+ * Maximum number of CNAME records to follow. The limit also prevents an endless loop on a CNAME
+ * cycle.
+ */
 const MAX_ALIASES = 8;
 const SRV_WEIGHT = 100;
 
@@ -23,7 +26,9 @@ export type ZoneRecords =
 export interface ClientZone {
   /** Returns a name's records, or `undefined` if the name is outside the zone. */
   find(name: string): ZoneRecords | undefined;
-  /** Returns the addresses of an alias target outside the zone, or none if the lookup fails. */
+  /**
+   * Resolves a CNAME target that is outside the zone. Returns an empty list if the lookup fails.
+   */
   resolveExternal(name: string, version: 4 | 6): Promise<readonly string[]>;
 }
 
@@ -53,7 +58,7 @@ export async function buildZoneReply(
     records.push(...records.splice(context.randomInt(left), 1));
   const reply = emptyReply(question, found.kind === "missing" ? RCODE.nameError : RCODE.noError);
   reply.authoritative = true;
-  // Some resolvers treat an empty response as a referral unless recursion is available.
+  // Set the RA flag, because without it some resolvers treat an empty response as a referral.
   reply.recursionAvailable = true;
   reply.answers = [...aliases, ...records];
   truncateReply(reply, question, context);

@@ -70,8 +70,8 @@ export const TIME_SLICE_MS = 2;
 export const UNSENT_MAX_BYTES = 2 * (TCP_MAX_BYTES + 2);
 
 /**
- * A connection is closed if it neither delivers a complete query nor accepts response data for this
- * long. Consul's DNS library uses 8 s.
+ * Idle timeout of a TCP connection. A connection is idle while the client neither sends a complete
+ * query nor reads response data. Consul's DNS library uses 8 s.
  */
 export const CONNECTION_IDLE_MS = 10_000;
 
@@ -83,8 +83,8 @@ export const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
 export const MAX_CACHEABLE_QUERY_BYTES = 512;
 
 /**
- * Number of differently shuffled copies to cache for each response, and number of times that each
- * copy is served before it is reshuffled.
+ * Number of differently shuffled copies that are cached for each response. Each copy is reshuffled
+ * after it has been served `MAX_VARIANT_USES` times.
  */
 export const CACHED_VARIANTS = 8;
 export const MAX_VARIANT_USES = 64;

@@ -3,9 +3,9 @@ import { toReverseLookupName } from "./ip.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 /**
- * Maps reverse lookup names to node names. If no node has an address, it maps to a service name. If
- * several nodes share an address, the first node by name is used. If several services share it, the
- * first by node name and service ID is used.
+ * Maps each reverse lookup name to the node with that IP address, or to a service if no node has
+ * the address. If several nodes share an address, the first by node name wins. If several services
+ * share an address, the first by node name and service ID wins.
  */
 export type ReverseIndex = ReadonlyMap<string, string>;
 

@@ -5,8 +5,8 @@ import { parseJson } from "../../lib/util/json-parse.ts";
 import { parseJsonBody, readRequestBody } from "./body.ts";
 
 /**
- * Label with the space-separated DNS servers of a swarm network. The task runner sets it on the
- * local engine network that backs the swarm network.
+ * The label that lists a swarm network's DNS servers, separated by spaces. The task runner sets
+ * this label on the local Docker network that implements the swarm network.
  */
 const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 

@@ -49,8 +49,8 @@ export interface SwarmNodeApi {
    */
   checkHost?(access: "read" | "write"): Promise<void>;
   /**
-   * Like `checkHost`, but checks the permission to read cluster events, to change this node's
-   * membership, or to change the swarm.
+   * Rejects with `permission-denied` unless the token may perform the action: reading cluster
+   * events, changing this node's membership, or changing the swarm.
    */
   checkSwarm?(action: "events" | "membership" | "change"): Promise<void>;
   /**

@@ -11,8 +11,8 @@ import { engineApiError, engineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";
 
 /**
- * Label with the swarm network's ID. The task runner sets it on the local engine network that backs
- * the swarm network.
+ * The label that holds a swarm network's ID. The task runner sets this label on the local Docker
+ * network that implements the swarm network.
  */
 const LABEL_NETWORK = "io.kvorum.network.id";
 

@@ -17,7 +17,7 @@ import { toStatus } from "./status.ts";
 import { WatchServer } from "./watch.ts";
 import { createObject, patchObject, replaceObject } from "./write.ts";
 
-/** The handlers, by the kind of path and the method. */
+/** The request handlers, keyed by path type and HTTP method. */
 const HANDLERS: ReadonlyMap<string, (request: ApiRequest) => Promise<object>> = new Map([
   ["collection GET", listObjects],
   ["collection POST", createObject],

@@ -6,7 +6,10 @@ import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import { ResourceClient } from "./client.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 
-/** Returns a client that acts for the request's bearer token. Rejects with 401 if it is invalid. */
+/**
+ * Authenticates the request's bearer token and returns a client with that token's permissions.
+ * Rejects with 401 if the token is missing or invalid.
+ */
 export async function authenticate(
   { backend, getAdminToken }: KubernetesApiOptions,
   { headers }: IncomingMessage,

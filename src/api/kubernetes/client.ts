@@ -127,7 +127,10 @@ export class ResourceClient {
   }
 }
 
-/** Adds `resourceVersion` to an object. An object that was created in a dry run has index 0. */
+/**
+ * Sets an object's `resourceVersion` from its Raft index. The field is omitted if the index is 0,
+ * as for an object created in a dry run.
+ */
 export function withVersion(object: AnyObject, index: number): VersionedObject {
   const version = index > 0 && { resourceVersion: String(index) };
   return { ...object, metadata: { ...object.metadata, ...version } };

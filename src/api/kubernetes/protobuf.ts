@@ -14,7 +14,7 @@ const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 
 type WireValue = number | Buffer;
-/** The occurrences of each field of a message, by field number. */
+/** A parsed protobuf message, which maps each field number to all of that field's values. */
 type Message = ReadonlyMap<number, readonly WireValue[]>;
 
 /**

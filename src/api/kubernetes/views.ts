@@ -7,7 +7,10 @@ import {
   omitFields,
 } from "../../model/kubernetes/schema/index.ts";
 
-/** A representation of a stored object, in which clients read and write it. */
+/**
+ * Converts between a stored object and the representation that clients read and write, such as a
+ * `Scale`.
+ */
 export interface View {
   readonly apiVersion: string;
   readonly kind: string;
@@ -50,7 +53,9 @@ export const SCALE_VIEW: View = {
   }),
 };
 
-/** `autoscaling/v1` shows only the CPU target of an autoscaler that is stored as v2. */
+/**
+ * Presents a stored `autoscaling/v2` autoscaler as `autoscaling/v1`, which has only the CPU target.
+ */
 export const AUTOSCALER_V1_VIEW: View = {
   apiVersion: "autoscaling/v1",
   kind: "HorizontalPodAutoscaler",

@@ -66,7 +66,7 @@ class Tally {
     this.totalBytes += sizeBytes;
   }
 
-  /** Returns the sums, largest first. */
+  /** Returns the total size and record count for each name, largest size first. */
   list(): readonly { readonly Name: string; readonly Sum: number; readonly Count: number }[] {
     return [...this.#sums.values()].sort((a, b) => b.Sum - a.Sum || (a.Name < b.Name ? -1 : 1));
   }

@@ -83,9 +83,9 @@ function buildAgentSettings(flags: Flags, endpoint: Endpoint): JsonObject {
 }
 
 /**
- * Reports whether the value is an IP address other than a wildcard. An interface name returns false
- * and is used only for the join listener, because the agent's settings specify interfaces in a
- * different syntax.
+ * Reports whether the value is an IP address other than a wildcard. Returns false for an interface
+ * name, which cannot be copied into the agent's configuration because that uses a different syntax
+ * for interfaces.
  */
 function isSpecificAddress(address: string | undefined): address is string {
   return address !== undefined && isIP(address) !== 0 && address !== "0.0.0.0" && address !== "::";

@@ -48,9 +48,9 @@ export interface AuthorizerOptions {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId?: string;
   /**
-   * The `acl.enable_host_policy` setting. If true, the default policy decides on host access for a
-   * token that has no `host` rule. If false, such a token always has host access, so that policies
-   * that predate the `host` rule keep working.
+   * The `acl.enable_host_policy` setting. If true, a token without a `host` rule falls back to the
+   * default policy. If false, such a token always has host access, which keeps older policies
+   * working.
    */
   readonly needsHost?: boolean;
 }

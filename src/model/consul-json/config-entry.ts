@@ -10,7 +10,7 @@ import { decodeJson, goString, JsonDecodeError, struct } from "./go-struct.ts";
 
 /** Fields with user-defined contents. The keys inside these fields are not renamed. */
 const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);
-/** Maps whose keys are chosen by the user, and whose values have fields of their own. */
+/** Fields that map user-defined keys to structs. The keys of these maps are not renamed. */
 const KEYED_FIELDS = new Set(["Subsets", "Failover"]);
 const ACRONYMS = new Set([
   "ca",

@@ -83,8 +83,8 @@ function getProxyDestination(proxy: unknown): string {
 }
 
 /**
- * Encodes the query metadata that execute and explain responses repeat in their bodies. The index
- * is always 0, and the last contact is in nanoseconds.
+ * Encodes the read metadata in the body of a prepared query's `execute` or `explain` response.
+ * `Index` is always 0, and `LastContact` is in nanoseconds.
  */
 function writeMeta({ lastContactMs, knownLeader }: ReadMeta, consistency: string): string {
   return `"Index":0,"LastContact":${Math.trunc(lastContactMs) * 1_000_000},"KnownLeader":${knownLeader},"ConsistencyLevel":${quoteJson(consistency)}`;

@@ -21,9 +21,7 @@ export class UnknownFieldError extends JsonDecodeError {
   }
 }
 
-/**
- * The location of a value for error messages: the enclosing Go struct and the path from the root.
- */
+/** Identifies a value in error messages by its enclosing Go struct and its field path. */
 export interface FieldLocation {
   readonly struct: string;
   readonly path: string;

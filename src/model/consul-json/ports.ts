@@ -55,7 +55,10 @@ export function encodePorts(ports: readonly ServicePort[]): JsonObject[] {
   return ports.map(({ name, port, isDefault }) => ({ Name: name, Port: port, Default: isDefault }));
 }
 
-/** Encodes the named ports as a field with a leading comma, or nothing if there are none. */
+/**
+ * Encodes the named ports as a JSON field with a leading comma. Returns an empty string if the
+ * service has no named ports.
+ */
 export function writePortsField({ ports }: Pick<ServiceInstance, "ports">, name: string): string {
   return ports === undefined ? "" : `,"${name}":${writeJson(encodePorts(ports))}`;
 }

@@ -69,9 +69,9 @@ const lockDelay: GoFieldDecoder<number | undefined> = {
 const DEFAULT_CHECK = "serfHealth";
 
 /**
- * Decodes a list of check IDs. An omitted field selects the default check, and `null` selects no
- * checks. A `null` first element is replaced by the default check. This matches Consul, which
- * decodes into a list that already contains the default check.
+ * Decodes a list of check IDs as Consul does. If the field is omitted, the default check applies;
+ * if it is `null`, no checks apply. A `null` in the first position of the list stands for the
+ * default check.
  */
 const checkIds: GoFieldDecoder<readonly string[] | undefined> = {
   zero: undefined,

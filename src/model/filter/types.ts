@@ -107,7 +107,10 @@ export function mapOf<V>(kind: FilterType<V>): FilterType<Readonly<Record<string
   };
 }
 
-/** A list of structs. Supports emptiness tests; a nested selector matches if any element does. */
+/**
+ * The filter type for a list of structs. The list can be tested for emptiness. A comparison on a
+ * struct field matches if it holds for any element.
+ */
 export function listOf<T>(kind: FilterType<T>): FilterType<readonly T[] | undefined> {
   return {
     compile(match, at) {

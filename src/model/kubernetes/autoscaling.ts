@@ -26,7 +26,7 @@ export interface HpaResourceSource {
 }
 
 export interface HpaMetricValue {
-  /** A percentage of the request. */
+  /** Average usage as a percentage of the pods' resource requests. */
   readonly averageUtilization?: number;
   readonly averageValue?: Quantity;
 }
@@ -68,7 +68,7 @@ export function isScalableKind(kind: string): kind is ScalableObject["kind"] {
   return ["Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"].includes(kind);
 }
 
-/** The metric of an autoscaler that specifies none. */
+/** The default metric, used if an autoscaler does not specify any metrics. */
 export const DEFAULT_HPA_METRIC: HpaMetric = {
   type: "Resource",
   resource: { name: "cpu", target: { type: "Utilization", averageUtilization: 80 } },

@@ -120,8 +120,8 @@ type TypedObject =
   | StorageClass;
 
 /**
- * The type of the objects of kind `K`. If no controller reads that kind, the type has only the
- * fields common to all objects.
+ * The TypeScript type for objects of kind `K`. Kinds that no controller reads are typed as a
+ * generic `KubeObject`.
  */
 export type ObjectOf<K extends Kind> = K extends TypedObject["kind"]
   ? Extract<TypedObject, { readonly kind: K }>

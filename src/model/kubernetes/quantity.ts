@@ -62,7 +62,10 @@ function parseExact(text: string): ExactQuantity | undefined {
   return { nanos, notation: exponent === undefined ? "decimal" : "exponent" };
 }
 
-/** Divides by `base` while there is no remainder. Returns the quotient and the power. */
+/**
+ * Divides `value` by `base` for as long as it is evenly divisible, at most `maxPower` times.
+ * Returns the quotient and the number of divisions.
+ */
 function factorOut(value: bigint, base: bigint, maxPower: number): readonly [bigint, number] {
   let mantissa = value;
   let power = 0;

@@ -5,19 +5,28 @@ export const IDLE_USAGE_INTERVAL_MS = 30_000;
 
 /** How long samples are retained. */
 export const MAX_USAGE_WINDOW_MS = 3_600_000;
-/** The default period of a history, and the longest that has the full resolution. */
+/** The default time window of a usage history. Longer windows have a lower resolution. */
 export const DEFAULT_USAGE_WINDOW_MS = 900_000;
 
-/** The resolutions of a history, finest first. Together they take 2.4 KB for a task. */
+/**
+ * The resolutions at which usage history is stored, finest first. One task's history takes 2.4 KB
+ * in total.
+ */
 export const HISTORY_RESOLUTIONS = [
   { stepMs: USAGE_INTERVAL_MS, retentionMs: DEFAULT_USAGE_WINDOW_MS },
   { stepMs: IDLE_USAGE_INTERVAL_MS, retentionMs: MAX_USAGE_WINDOW_MS },
 ] as const;
 
-/** Samples that are at most this far apart leave no gap. It absorbs timer and network jitter. */
+/**
+ * Tolerance for timer and network jitter. A sample that is late by at most this much leaves no gap
+ * in the history.
+ */
 export const SAMPLE_JITTER_MS = 2_000;
 
-/** A sample is stale after this many intervals, so a slow report does not hide a node. */
+/**
+ * The number of sampling intervals after which a sample is stale. Several are allowed so that one
+ * late report does not make a node's usage unavailable.
+ */
 export const STALE_AFTER_INTERVALS = 4;
 
 /** Maximum number of ended tasks whose history a node retains. Bounds the cost of crash loops. */

@@ -7,7 +7,7 @@ export interface TaskUsageLog extends TaskIdentity {
   readonly series: UsageSeries;
   /** When the task was last sampled. */
   updatedAt: number;
-  /** `undefined` if the task's history came only from a backfill. */
+  /** The task's latest sample, or `undefined` if all of its history was backfilled. */
   latest: TaskSample | undefined;
 }
 
@@ -19,8 +19,8 @@ export function sumUsage(parts: readonly ResourceUsage[]): ResourceUsage {
 }
 
 /**
- * The last hour of a node and its tasks. The node's agent has the original, and the leader has a
- * copy. Times are monotonic milliseconds.
+ * The resource usage of a node and its tasks over the last hour. The node's agent records this
+ * history, and the leader keeps a copy. Times are monotonic milliseconds.
  */
 export class NodeUsageLog {
   readonly series: UsageSeries = new UsageSeries(NODE_METRICS.length);
@@ -52,7 +52,10 @@ export class NodeUsageLog {
     }
   }
 
-  /** Drops the history of tasks that ended an hour ago, and the oldest beyond `maxEnded`. */
+  /**
+   * Drops the history of tasks that ended more than an hour ago. Retains at most the `maxEnded`
+   * most recently ended tasks.
+   */
   prune(now: number, maxEnded: number = MAX_ENDED_TASKS_PER_NODE): void {
     const sampled = new Set(this.#latest?.sample.tasks.map(({ id }) => id));
     const ended = [...this.#tasks.values()].filter(({ id }) => !sampled.has(id));

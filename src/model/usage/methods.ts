@@ -22,14 +22,16 @@ import type {
   TaskUsage,
 } from "./types.ts";
 
-/** Identifies a task in a history, which outlives the task's row. */
+/** Identifies a task in the usage history, even after the task has been deleted from the store. */
 export interface TaskIdentity {
   readonly id: string;
   readonly serviceId: string;
   readonly name: string;
 }
 
-/** Returns the name of a pod, or the name that `service ps` shows. */
+/**
+ * Returns the task's pod name if it has one, and otherwise the task name that `service ps` shows.
+ */
 export function getTaskDisplayName(task: TaskRow): string {
   return getInstanceName(task) ?? `${task.serviceName}.${task.slot || task.nodeId}`;
 }
@@ -94,7 +96,10 @@ const backfill = record<UsageBackfill>({
  * Older servers reject them with `not-found`.
  */
 export const USAGE_METHODS = {
-  /** Records a sample. `needsHistory` is true if it is the leader's first from this agent. */
+  /**
+   * Records a usage sample. The response sets `needsHistory` if this is the first sample that the
+   * leader has received from the agent.
+   */
   "Usage.Report": defineWriteMethod(
     { ...reporter, sample },
     returns<{ readonly needsHistory: boolean }>(),
@@ -107,7 +112,10 @@ export const USAGE_METHODS = {
     { namespace: text },
     returns<readonly ServiceUsage[]>(),
   ),
-  /** Selects running tasks. `service` and `node` are names or IDs. Empty values select all. */
+  /**
+   * Returns the usage of running tasks. `service` and `node` filter by name or ID, and an empty
+   * filter matches all tasks.
+   */
   "Usage.Tasks": defineLeaderQueryMethod(
     { namespace: text, service: text, node: text },
     returns<readonly TaskUsage[]>(),

@@ -36,7 +36,10 @@ class Ring {
       : Number.NaN;
   }
 
-  /** Reads consecutive slots. Avoids `get`, because a large service has millions of them. */
+  /**
+   * Reads consecutive slots. Accesses the array directly for speed, because a large service's
+   * history has millions of slots.
+   */
   read(first: number, count: number, column: number): number[] {
     const values = new Array<number>(count).fill(Number.NaN);
     const start = Math.max(first, this.#newest - this.rows + 1);
@@ -74,7 +77,10 @@ class Ring {
   }
 }
 
-/** An hour of several metrics in a fixed amount of memory. Times are monotonic milliseconds. */
+/**
+ * Stores one hour of history for several metrics in a fixed amount of memory. Times are monotonic
+ * milliseconds.
+ */
 export class UsageSeries {
   readonly #columns: number;
   readonly #rings: readonly Ring[];
@@ -86,7 +92,9 @@ export class UsageSeries {
     );
   }
 
-  /** Records values that hold for the `windowMs` before `now`. NaN means unknown. */
+  /**
+   * Records the values measured over the last `windowMs` milliseconds. NaN marks an unknown value.
+   */
   record(now: number, windowMs: number, values: readonly number[]): void {
     for (const ring of this.#rings) {
       const last = Math.floor(now / ring.stepMs);
@@ -97,7 +105,7 @@ export class UsageSeries {
     }
   }
 
-  /** Returns one value for each instant of the grid, or NaN where there is none. */
+  /** Returns one value for each timestamp in the grid. Missing values are NaN. */
   read({ stepMs, first, count }: TimeGrid, column: number): number[] {
     const ring = this.#rings.find((candidate) => candidate.stepMs === stepMs);
     return ring?.read(first, count, column) ?? new Array<number>(count).fill(Number.NaN);
@@ -112,7 +120,10 @@ export class UsageSeries {
     return new Uint8Array(view.buffer);
   }
 
-  /** Fills gaps from an encoded history. Ignores one that has a different layout. */
+  /**
+   * Fills gaps in this series from an encoded history. Does nothing if the encoded history has an
+   * unexpected size.
+   */
   merge(now: number, encoded: Uint8Array): void {
     if (encoded.byteLength !== this.#byteLength) return;
     const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.byteLength);

@@ -18,7 +18,7 @@ export interface SampleTiming {
 }
 
 export interface ContainerUsage extends ResourceUsage {
-  /** The container's name in `TaskStatus.containers`, or empty if the task has no such list. */
+  /** The container's name, or empty if the task does not report a status for each container. */
   readonly name: string;
 }
 
@@ -77,7 +77,10 @@ export interface ServiceUsage {
 /** A running task and its latest sample. */
 export interface TaskUsage {
   readonly id: string;
-  /** The name of a pod, `SERVICE.SLOT`, or `SERVICE.NODE-ID` for a global service. */
+  /**
+   * The task's display name: its pod name if it has one, `SERVICE.NODE-ID` for a global service,
+   * and `SERVICE.SLOT` otherwise.
+   */
   readonly name: string;
   readonly serviceId: string;
   readonly service: string;
@@ -105,7 +108,7 @@ export interface NodeUsageHistory extends UsageTimeline, Readonly<Record<NodeMet
 export interface TaskUsageHistory extends TaskUsageColumns {
   readonly id: string;
   readonly name: string;
-  /** As in `TaskUsage`. */
+  /** The name of the agent that ran the task. Empty if the caller may not read that node. */
   readonly node: string;
   readonly isRunning: boolean;
 }
@@ -116,7 +119,7 @@ export interface ServiceUsageHistory extends UsageTimeline, TaskUsageColumns {
   readonly name: string;
   /** The number of tasks that contribute to each sum. */
   readonly measuredTasks: UsageColumn;
-  /** A limited number of tasks, running ones first. */
+  /** The histories of individual tasks, with running tasks first. The list may be truncated. */
   readonly tasks: readonly TaskUsageHistory[];
   /** The number of tasks that are in the sums, but not in `tasks`. */
   readonly omittedTasks: number;

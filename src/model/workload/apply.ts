@@ -19,8 +19,8 @@ export interface ObjectReference {
  */
 export interface ApplyRequest {
   /**
-   * The namespace to assign to every object in the request. It is assigned together with `owner`.
-   * If this field is absent, each object keeps its current namespace.
+   * The namespace to assign to every object in the request, along with `owner`. If absent, each
+   * object keeps its current namespace.
    */
   readonly namespace?: string;
   /**
@@ -50,14 +50,17 @@ export interface ObjectRemoval extends ObjectReference {
 
 export interface AppliedObject extends ObjectReference {
   /**
-   * The object's ID. It is empty if the object does not exist, which includes an object that a dry
-   * run reports as created.
+   * The object's ID, or empty if the object does not exist. A dry run does not assign IDs to new
+   * objects.
    */
   readonly id: string;
   /** `replace` removes and recreates a service whose mode changes. */
   readonly action: "create" | "update" | "replace" | "remove" | "unchanged";
   readonly warnings: readonly string[];
-  /** The fields that a dry run would change in an existing service. Older leaders omit it. */
+  /**
+   * For a dry run, the fields of an existing service that would change. Older leaders omit this
+   * list.
+   */
   readonly changes?: readonly FieldChange[];
 }
 

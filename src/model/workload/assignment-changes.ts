@@ -28,8 +28,9 @@ export function diffAssignments(assignments: Assignments, since: number): Assign
 }
 
 /**
- * Rebuilds the full assignments from the known ones and a changes-only response. Returns
- * `undefined` if they are inconsistent, in which case the caller must request the full set.
+ * Applies a changes-only response to the cached assignments and returns the full set. Returns
+ * `undefined` if the response does not match the cache; the caller must then request all
+ * assignments.
  */
 export function applyAssignmentChanges(
   { delta: _past, ...known }: Assignments,

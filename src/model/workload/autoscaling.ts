@@ -20,7 +20,9 @@ export interface AutoscalingExplanation {
   readonly min: number;
   readonly max: number;
   readonly replicas: number;
-  /** The latest decision and its reason, including why the count does not change. */
+  /**
+   * Explains the autoscaler's latest decision, even if that decision was to keep the replica count.
+   */
   readonly summary: string;
   readonly lastChange?: AutoscaleRecord;
 }
@@ -37,7 +39,10 @@ export function getResourceAmount(
   return amount || undefined;
 }
 
-/** Returns what a service's percentage target refers to: the reservation, or else the limit. */
+/**
+ * Returns the amount that a percentage target is relative to: the task's resource reservation if it
+ * has one, and otherwise its limit.
+ */
 export function findUsageBase(
   { Resources }: TaskSpec,
   resource: ScalingResource,
@@ -48,7 +53,10 @@ export function findUsageBase(
   return limit === undefined ? undefined : { name: "limit", amount: limit };
 }
 
-/** Returns a target in cores or bytes, or `undefined` for a percentage without a base. */
+/**
+ * Converts a target to cores or bytes. Returns `undefined` if the target is a percentage and `base`
+ * is undefined.
+ */
 export function resolveUsageTarget(
   target: UsageTarget,
   base: number | undefined,
@@ -67,7 +75,10 @@ export function parseCpuTarget(text: string): ParsedLabel<UsageTarget> {
   return { value: { amount: unit === "m" ? value / 1000 : value } };
 }
 
-/** Parses a memory target such as `80%` or `256M`. A number without a unit is ambiguous. */
+/**
+ * Parses a memory target such as `80%` or `256M`. Rejects a number without a unit, because it is
+ * ambiguous.
+ */
 export function parseMemoryTarget(text: string): ParsedLabel<UsageTarget> {
   const [size, number = "0", unit] =
     /^(\d+(?:\.\d*)?|\.\d+) ?(%|[kmgt]i?b?)$/i.exec(text.trim()) ?? [];

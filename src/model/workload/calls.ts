@@ -39,8 +39,8 @@ export interface AssignedNode {
   /** The desired role. */
   readonly role: NodeRole;
   /**
-   * The role that the cluster last observed for this node. If the observed role differs from
-   * `role`, the node must change its role.
+   * The node's current role, as last observed by the cluster. If it differs from the desired
+   * `role`, the node must switch roles.
    */
   readonly observedRole: NodeRole;
   readonly availability: string;
@@ -130,11 +130,14 @@ export interface NodeReport {
   readonly tunnelKey?: string | undefined;
   readonly issuer?: string | undefined;
   /**
-   * The node is about to leave the cluster, and keeps running its tasks until other nodes take them
-   * over.
+   * True if the node is about to leave the cluster. Its tasks keep running until they are replaced
+   * on other nodes.
    */
   readonly leaving?: boolean | undefined;
-  /** The agent is about to stop, and its tasks keep running. Older leaders ignore this. */
+  /**
+   * True if the agent is about to shut down and leave its tasks running. Older leaders ignore this
+   * field.
+   */
   readonly stopping?: boolean | undefined;
   /** IDs of the volumes marked `removing` whose data the node has deleted. */
   readonly removedVolumes?: readonly string[] | undefined;

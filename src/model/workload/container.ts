@@ -106,7 +106,7 @@ export interface DataReference {
   readonly Optional?: boolean;
 }
 
-/** A property of a task that is known only after it has been scheduled. */
+/** A task property that is known only after scheduling, such as the task's address or node name. */
 export type TaskField = "id" | "name" | "ordinal" | "address" | "node-name" | "node-address";
 
 /**
@@ -215,7 +215,10 @@ export interface TaskOptions<Container> {
    * `RestartPolicy` determines whether the task is replaced.
    */
   readonly ContainerRestart?: "always" | "on-failure" | "never";
-  /** Determines the instance name, which is also the default host name. */
+  /**
+   * The prefix and suffix from which the task's instance name (its pod name) is built. That name is
+   * also the default host name.
+   */
   readonly Instance?: { readonly Prefix: string; readonly Suffix: "id" | "ordinal" | "none" };
   /** The DNS domain that is appended to the host name, such as `db.shop.svc.cluster.local`. */
   readonly Domain?: string;

@@ -34,8 +34,8 @@ const serviceSpec = rejectUnknownFields(serviceSpecSchema);
 const rollbackTarget: Schema<"previous" | number> = (value, path) =>
   value === "previous" ? value : count(value, path);
 /**
- * An update to a secret or config. Only the labels can change. `name` and `data` are compared with
- * the stored object.
+ * An update to a secret or config. Only the labels can change, so `name` and `data` must match the
+ * stored object.
  */
 const dataUpdate = {
   target: text,
@@ -75,12 +75,11 @@ export const CONTROL_METHODS = {
     yields<{ readonly warnings: readonly string[] }>(),
   ),
   "Service.Remove": defineWriteMethod({ target: text }, yields<void>()),
-  /** Resumes an update that paused after its canaries. */
+  /** Resumes an update that paused after deploying its canary tasks. */
   "Service.Promote": defineWriteMethod({ target: text }, yields<void>()),
   /**
-   * Releases the binding between a slot and the node that holds its volumes. If `slot` is absent,
-   * releases all slots that are waiting for their node. If `node` is set, the released slots are
-   * bound to that node.
+   * Unbinds a replica slot from the node that holds its volumes. If `slot` is absent, unbinds every
+   * slot that is waiting for its node. If `node` is set, the slots are rebound to that node.
    */
   "Service.Release": defineWriteMethod(
     { target: text, slot: optional(count), node: optionalText },
@@ -128,7 +127,10 @@ export const CONTROL_METHODS = {
     },
     yields<void>(),
   ),
-  /** Enables or disables restricted administration. */
+  /**
+   * Sets whether cluster administration requires an ACL token or privileged local access to a
+   * manager.
+   */
   "Cluster.Restrict": defineWriteMethod({ enabled: flag }, yields<void>()),
 } as const;
 

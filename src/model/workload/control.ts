@@ -1,10 +1,7 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
 import type { ObjectReference } from "./apply.ts";
 
-/**
- * Maps each reason for which the leader can reject a change to a general error code. This list is
- * append-only.
- */
+/** Maps each control error code to its general error code. This table is append-only. */
 const ERROR_CODES = {
   /** An argument is malformed or exceeds a limit. */
   "bad-request": "bad-request",
@@ -42,8 +39,8 @@ export interface ControlFailure {
 }
 
 /**
- * The response of a control method. A rejection is a value, so that forwarding preserves its code
- * and message. Authorization and transport errors are thrown.
+ * The response of a control method. A rejected change is returned as a value, so that its error
+ * code and message survive RPC forwarding. Authorization and transport errors are thrown.
  */
 export type ControlResult<T> = { readonly value: T } | { readonly error: ControlFailure };
 

@@ -45,8 +45,8 @@ export function getReadySince(task: Pick<TaskRow, "status">): number | undefined
 }
 
 /**
- * Returns a task's persistent volumes. Each result has the name that the task uses for the volume
- * and the name of the stored volume object.
+ * Returns a task's persistent volumes. `name` is the volume's name within the task, and
+ * `volumeName` is the name of the volume object in the store.
  */
 export function listPersistentVolumes(
   task: Pick<TaskRow, "slot" | "spec">,

@@ -1,4 +1,7 @@
-/** The front end that created an object. Objects without an owner belong to the Docker API. */
+/**
+ * The Compose project or Kubernetes object that created an object. Objects without an owner are
+ * managed through the Docker API.
+ */
 export interface Owner {
   readonly FrontEnd: "compose" | "kubernetes";
   /** The kind of the owning object, such as `Deployment` or `project`. */

@@ -3,8 +3,8 @@ import { listContainers } from "./instances.ts";
 import type { ContainerSpec, Privileges, TaskSpec } from "./spec.ts";
 
 /**
- * The ulimit names that Docker supports, except `locks`. Linux does not enforce the `locks` limit,
- * so Kvorum reserves its value as a marker that identifies a task's processes.
+ * The ulimit names that Docker supports, except `locks`. Kvorum uses the `locks` limit, which Linux
+ * does not enforce, to tag a task's processes.
  */
 const ULIMITS = new Set(
   "as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(

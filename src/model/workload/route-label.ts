@@ -32,8 +32,7 @@ export function getRouteLabelError(labels: Labels): string | undefined {
 
 /**
  * Lists the ports that a service's tasks open on their nodes. If the service has no network, the
- * list includes its route ports, because the ingress proxy can then reach a task only through a
- * port on the node.
+ * list includes the target ports of its HTTP routes, so that the ingress proxy can reach the tasks.
  */
 export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];

@@ -2,7 +2,7 @@ import type { ObjectRow } from "../changes.ts";
 import type { PortReference } from "./container.ts";
 import type { Annotations, Labels } from "./spec.ts";
 
-/** Name of the overlay network on which the virtual IPs of endpoints work. */
+/** Name of the overlay network on which the endpoints' virtual IPs are reachable. */
 export const ENDPOINT_NETWORK = "kubernetes";
 /** The subnet for the virtual IPs of endpoints. It is never allocated from the address pools. */
 export const ENDPOINT_SUBNET = "10.96.0.0/16";
@@ -13,7 +13,10 @@ export interface EndpointRow extends ObjectRow {
   readonly spec: ServiceEndpointSpec;
 }
 
-/** `Name` is `NAME.NAMESPACE`. Containers resolve it under `svc.cluster.local`. */
+/**
+ * The spec of an endpoint. `Name` has the form `NAME.NAMESPACE`, and containers resolve the
+ * endpoint as `NAME.NAMESPACE.svc.cluster.local`.
+ */
 export interface ServiceEndpointSpec extends Annotations {
   /** Selects the tasks in `Namespace` that have all of these labels. If absent, selects none. */
   readonly Selector?: Labels;

@@ -19,9 +19,8 @@ import type {
 } from "./spec.ts";
 
 /**
- * Base type of the orchestrator's objects in the replicated store. They hold all of its state, so a
- * new leader resumes where the previous one stopped. IDs are 25 base-36 characters, and times are
- * Unix milliseconds.
+ * Base type of the orchestrator's objects. All orchestrator state is replicated in these rows, so
+ * that it survives a leader change. IDs are 25 base-36 characters, and times are Unix milliseconds.
  */
 type Row = ObjectRow;
 
@@ -52,8 +51,8 @@ export interface ClusterRow extends Row {
   /** Volume locations of removed services, newest first. */
   readonly retainedBindings?: readonly RetainedVolumeBindings[];
   /**
-   * If true, only two kinds of caller may administer the cluster: those with an ACL token, and
-   * those that run on a manager as root or as the agent's user.
+   * If true, administering the cluster requires either an ACL token or local access to a manager as
+   * root or as the agent's user.
    */
   readonly restricted?: boolean;
   /** Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token. */
@@ -86,8 +85,8 @@ export function getAgentCa({ authority, agentAuthority }: ClusterRow): ClusterRo
 export type NodeRole = "worker" | "manager";
 export type NodeState = "unknown" | "down" | "ready" | "disconnected";
 /**
- * `leaving`: the node is handing over its tasks. `left`: it is no longer a member. `stopped`: its
- * agent was shut down gracefully and is expected to return.
+ * `leaving`: the node's tasks are being moved to other nodes. `left`: the node is no longer a
+ * member. `stopped`: the node's agent was shut down gracefully and is expected to return.
  */
 export type NodeStatusCode = "leaving" | "left" | "stopped";
 
@@ -136,16 +135,16 @@ export interface MissingCapability {
    */
   readonly reason: string;
   /**
-   * The parts of the missing capability that the node does support. For `process-user`, the list
-   * holds the accepted `--user` values. For `process-limits`, it holds any of `cpu`, `memory` and
+   * If the node supports the capability in part, lists what it supports. For `process-user`, these
+   * are the accepted `--user` values. For `process-limits`, they are any of `cpu`, `memory` and
    * `pids`.
    */
   readonly except?: readonly string[];
 }
 
 /**
- * The capabilities that a node lacks. Older agents report none, so they are eligible for every
- * task.
+ * The capabilities that a node lacks. Older agents do not report these, so the scheduler assumes
+ * that they can run any task.
  */
 export type MissingCapabilities = { readonly [C in Capability]?: MissingCapability };
 
@@ -201,7 +200,7 @@ export interface ServiceRow extends Row {
   readonly previousSpecIndex: number | undefined;
   readonly endpoint: ServiceEndpoint;
   readonly updateStatus: UpdateStatus | undefined;
-  /** The requested run of a job, including its start time. Only jobs set this field. */
+  /** The job's current run, or `undefined` if the service is not a job. */
   readonly job: JobRun | undefined;
   /**
    * Previous specs, newest first, each with the version number used for rollback. Scaling does not
@@ -245,8 +244,8 @@ export interface VolumeBinding {
   /** The node's host name, stored so that messages can name the node after it is removed. */
   readonly hostname: string;
   /**
-   * The Raft index of the binding. If a task was created at or before this index, the binding takes
-   * precedence over the node that the task was placed on.
+   * The Raft index at which the binding was written. Tasks created at or before this index do not
+   * override the binding, even if they were placed on another node.
    */
   readonly index: number;
 }
@@ -331,7 +330,10 @@ export interface TaskRow extends Row {
   /** The service's name and labels when the task was created. */
   readonly serviceName: string;
   readonly serviceLabels: Labels;
-  /** Replaces `spec.Labels` for endpoint selectors, if this task has labels of its own. */
+  /**
+   * Labels specific to this task. If set, endpoint selectors match these labels instead of
+   * `spec.Labels`.
+   */
   readonly labels?: Labels;
   /** The `ServiceRow.specIndex` that the task was created from. */
   readonly specIndex: number;
@@ -371,7 +373,7 @@ export interface TaskRestarts {
   readonly earlyAt?: number;
   /**
    * Number of consecutive tasks that exited shortly after starting. Absent if the most recent task
-   * ran for longer.
+   * did not exit early.
    */
   readonly inRow?: number;
 }
@@ -406,7 +408,7 @@ export interface TaskStatus {
   readonly address?: string;
   /** Set if the task ended because it exceeded its memory limit. */
   readonly outOfMemory?: boolean;
-  /** Classifies the `error` of a failed or rejected task, if the cause is one of these. */
+  /** The category of a failed or rejected task's `error`. Absent for errors of any other kind. */
   readonly cause?: "image-pull-failed" | "unhealthy";
 }
 

@@ -34,7 +34,10 @@ export interface ServiceOptions {
   readonly placement?: "spread" | "binpack";
   /** `auto` moves tasks to less loaded nodes, for example when a node joins. */
   readonly rebalance?: "auto" | "off";
-  /** `cache`: the local volumes are disposable and do not bind slots to nodes. */
+  /**
+   * With `cache`, the service's local volumes are disposable, so replicas are not pinned to the
+   * nodes that hold their volumes.
+   */
   readonly volumes?: "data" | "cache";
   /**
    * The number of canary tasks. An update pauses after replacing this many tasks, until a user
@@ -57,7 +60,9 @@ export interface ServiceOptions {
   readonly publishLocally?: boolean;
   /** HTTP routes to the service, such as `example.com/api:8080`. */
   readonly routes?: string;
-  /** The name of the secret with the certificate and key for those routes. */
+  /**
+   * The name of the secret that holds the TLS certificate and key for the service's HTTP routes.
+   */
   readonly routeSecret?: string;
   readonly autoscaleMin?: number;
   /** The maximum number of replicas. A service autoscales if this option is set. */
@@ -68,7 +73,10 @@ export interface ServiceOptions {
   readonly autoscaleWindowMs?: number;
 }
 
-/** Bounds the history that the leader holds in memory for each autoscaled service. */
+/**
+ * Maximum autoscaling window. It bounds the history that the leader holds in memory for each
+ * service.
+ */
 const MAX_AUTOSCALE_WINDOW_MS = 86_400_000;
 
 type Option = keyof ServiceOptions;

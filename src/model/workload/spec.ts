@@ -30,9 +30,9 @@ export interface ServiceSpec extends Annotations {
    */
   readonly DependsOn?: readonly ServiceDependency[];
   /**
-   * Gives replicas a stable identity: a slot never has two live tasks, scaling down removes the
-   * highest slots, and updates go from the highest slot to the lowest. With `ordered`, a slot also
-   * starts only when all lower slots are ready, and stops only when all higher ones have stopped.
+   * Gives replicas a stable identity, as in a StatefulSet. A slot never has two live tasks, and
+   * scale-downs and updates begin with the highest slot. With `ordered`, a slot starts only after
+   * all lower slots are ready, and stops only after all higher slots have stopped.
    */
   readonly Identity?: "ordered" | "parallel";
   /** Stops all tasks and creates none, but keeps the task history and a job's progress. */
@@ -41,7 +41,9 @@ export interface ServiceSpec extends Annotations {
 
 export interface ServiceDependency {
   readonly Service: string;
-  /** The state that the dependency must reach. Only the dependency's current spec counts. */
+  /**
+   * The state that the dependency must reach. Tasks from earlier versions of its spec are ignored.
+   */
   readonly Condition: "started" | "ready" | "completed";
   /** Ignores the dependency if the service does not exist or has failed. */
   readonly Optional?: boolean;
@@ -233,7 +235,10 @@ export interface Placement {
 }
 export interface TaskAffinity {
   readonly Selector: LabelSelector;
-  /** The node label whose value defines which nodes count as the same location. */
+  /**
+   * The node label that defines the topology domain. Nodes with the same value for this label are
+   * in the same domain.
+   */
   readonly TopologyKey: string;
   readonly Effect: "attract" | "repel";
   /** If false, the rule is only a preference. */

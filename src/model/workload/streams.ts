@@ -47,7 +47,7 @@ export interface StreamRequest {
   readonly taskId: string;
   /** Defaults to the task's main container. */
   readonly container?: string | undefined;
-  /** If set, the task must be the instance with this namespace and name. */
+  /** If set, the task's namespace and instance name must match these values. */
   readonly instance?: { readonly namespace: string; readonly name: string } | undefined;
   readonly action: StreamAction;
 }
@@ -79,7 +79,10 @@ export interface ReceivedFrames {
   readonly isClosed: boolean;
 }
 
-/** `full` means that nothing was sent and the caller should try again. */
+/**
+ * The result of sending frames. `full` means that the buffer was full and nothing was sent, so the
+ * caller should retry.
+ */
 export type SendOutcome = "sent" | "full" | "closed";
 
 export function getFrameSize(frame: StreamFrame): number {

@@ -1,7 +1,7 @@
 import type { ContainerStatus, ContainerWaitReason } from "./container.ts";
 import type { ServiceRow, TaskRow } from "./rows.ts";
 
-/** One failure of a task, or of a container that restarts within its task. */
+/** A single task failure, or a container failure that did not end the task. */
 export interface TaskFailure {
   readonly task: TaskRow;
   /** `rejected` means that the task or container could not be created. */
@@ -12,9 +12,15 @@ export interface TaskFailure {
   readonly at: number;
   readonly exitCode: number | undefined;
   readonly message: string;
-  /** True if the container is still blocked. `at` is then the task's creation time. */
+  /**
+   * True if the container still cannot start, for example because its image is missing. In that
+   * case, `at` is the task's creation time.
+   */
   readonly isOngoing: boolean;
-  /** Set if the container restarts, so that the failure is in the logs of its previous run. */
+  /**
+   * True if the container is restarted after this failure. The failure's output is then in the logs
+   * of the previous run.
+   */
   readonly isPreviousRun?: boolean;
 }
 
@@ -52,7 +58,8 @@ function isStopRequested({ desiredState }: TaskRow): boolean {
 function listFailedExit(task: TaskRow, { name, state, lastExit }: ContainerStatus): TaskFailure[] {
   if (lastExit === undefined || (lastExit.code === 0 && lastExit.message === undefined)) return [];
   const { code, finishedAt, outOfMemory = false, message } = lastExit;
-  // When a task ends, its remaining containers are stopped, and often exit with a non-zero code.
+  // Ignore containers that were stopped because their task ended. They often exit with a non-zero
+  // code.
   const isUnexpected =
     task.status.state === "failed"
       ? code === task.status.exitCode
@@ -88,8 +95,8 @@ export function findLatestFailure(failures: readonly TaskFailure[]): TaskFailure
 }
 
 /**
- * Returns the task that made a service's update pause or roll back, and its error. Returns
- * `undefined` if the update did not fail, or if the task is no longer in the history.
+ * Returns the ID and error of the task that caused a service's update to pause or roll back.
+ * Returns `undefined` if the update did not fail, or if the task is no longer in the history.
  */
 export function findRolloutFailure(
   { updateStatus, specIndex }: ServiceRow,

@@ -35,14 +35,16 @@ export class TaskStream {
     runInBackground(this.#keepAlive(), (error) => this.#fail(error));
   }
 
-  /** Aborts once nothing more can be sent. Frames may still be waiting to be received. */
+  /**
+   * A signal that is aborted when no more frames can be sent. There may still be frames to receive.
+   */
   get signal(): AbortSignal {
     return this.#ended.signal;
   }
 
   /**
-   * Sends frames in order, and resolves once the leader has buffered them. Never rejects: frames
-   * are dropped after the stream has ended, and `receive` reports a failure.
+   * Sends frames in order, and resolves once the leader has buffered them. This method never
+   * rejects; `receive` reports any error. Frames sent after the stream has ended are dropped.
    */
   send(frames: readonly StreamFrame[]): Promise<void> {
     this.#sending = this.#sending
@@ -62,7 +64,10 @@ export class TaskStream {
     return this.#received.pop();
   }
 
-  /** Waits until the node has started the action. Closes the stream and rejects if it could not. */
+  /**
+   * Waits until the node has started the requested action. If the action fails to start, closes the
+   * stream and rejects.
+   */
   async waitUntilReady(): Promise<void> {
     try {
       const frame = await this.receive();

@@ -131,7 +131,10 @@ export interface TrafficChanges {
   readonly services: readonly TrafficService[];
   /** IDs of services that no longer have any ports or names. */
   readonly removed: readonly string[];
-  /** Present if the request had `nodesDigest`, unless the leader is too old to know that field. */
+  /**
+   * The addresses of the cluster's nodes, if the request set `nodesDigest`. Older leaders omit this
+   * field.
+   */
   readonly nodes?: NodeAddresses;
   /**
    * The ingress configuration, which is present only if it has changed. If a full snapshot omits

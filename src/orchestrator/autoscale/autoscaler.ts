@@ -13,7 +13,10 @@ import { Waker } from "../waker.ts";
 import type { AutoscaleController } from "./controller.ts";
 import { AUTOSCALE_INTERVAL_MS } from "./limits.ts";
 
-/** Runs the autoscale controller while anything autoscales. Otherwise it sets no timer. */
+/**
+ * Runs the autoscale controller periodically, but only while at least one workload has autoscaling
+ * enabled.
+ */
 export class Autoscaler {
   readonly #context: OrchestratorContext;
   #controller: AutoscaleController | undefined;

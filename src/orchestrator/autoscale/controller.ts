@@ -30,7 +30,10 @@ interface ServiceState {
   readonly decision: ScalingDecision;
 }
 
-/** Scales services for one leadership term. Its history is in memory and ends with the term. */
+/**
+ * Autoscales services during one leadership term. The scaling history is held in memory and is
+ * discarded when the term ends.
+ */
 export class AutoscaleController {
   readonly #context: OrchestratorContext;
   readonly #states = new Map<string, ServiceState>();
@@ -116,7 +119,8 @@ export class AutoscaleController {
       ...(target.listChanges?.(decision) ?? []),
     ];
     if (changes.length === 0) return;
-    // After a conflict, the next round decides again on the new state.
+    // A write conflict needs no retry, because the next autoscaling round makes a new decision from
+    // the updated state.
     const { conflicts } = await this.#context.write(changes, { whole: true });
     if (conflicts.length > 0 || to === current) return;
     const changed = recordChange(history, policy, to - current, now);

@@ -16,7 +16,7 @@ export interface ScalingInput {
   readonly now: number;
 }
 
-/** What keeps the count from following the metrics. */
+/** The reason why the chosen replica count differs from the count that the metrics recommend. */
 export type ScalingConstraint =
   | NonNullable<ScalingInput["obstacle"]>
   | "off"
@@ -29,15 +29,24 @@ export type ScalingConstraint =
 
 export interface ScalingDecision {
   readonly current: number;
-  /** The count to set. */
+  /** The new replica count. */
   readonly replicas: number;
-  /** The count to record in the history. It ignores windows and rates. */
+  /**
+   * The recommended replica count before stabilization windows and rate limits are applied. It is
+   * recorded in the scaling history.
+   */
   readonly recommended: number;
   readonly readings: readonly MetricReading[];
-  /** The reading that needs the most replicas. Absent if the metrics played no part. */
+  /**
+   * The metric reading that requires the most replicas. Absent if the decision was not based on
+   * metrics.
+   */
   readonly deciding?: MetricReading | undefined;
   readonly constraint?: ScalingConstraint;
-  /** For the constraint `window`: the remaining time until the count may change. */
+  /**
+   * Time until the stabilization window allows the replica count to change. Applies only if
+   * `constraint` is `window`.
+   */
   readonly waitMs?: number;
 }
 
@@ -84,7 +93,7 @@ function findBlocker(
   return policy.unsupportedMetrics.length > 0 ? "unsupported" : obstacle;
 }
 
-/** Applies the stabilization window and then the rates. */
+/** Applies the stabilization window and then the rate limits to the desired replica count. */
 function dampen(
   { policy, current, history, now }: ScalingInput,
   wanted: number,

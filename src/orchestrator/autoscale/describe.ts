@@ -20,7 +20,7 @@ export function describeReason(decision: ScalingDecision, policy: ScalingPolicy)
   return parts.filter((part) => part !== undefined).join(", but ");
 }
 
-/** Describes a metric's value and what follows from it. */
+/** Describes a metric's value and its effect on the replica count. */
 export function describeReading({
   metric,
   average,

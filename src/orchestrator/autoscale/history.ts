@@ -1,7 +1,10 @@
 import { MIN_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
 import type { ScalingPolicy, ScalingRate, ScalingRules } from "./policy.ts";
 
-/** The recent past of one autoscaler, oldest first. Times are monotonic milliseconds. */
+/**
+ * An autoscaler's recent recommendations and replica count changes, oldest first. Times are
+ * monotonic milliseconds.
+ */
 export interface ScalingHistory {
   /** Consecutive equal recommendations are merged into one entry with the latest time. */
   readonly recommendations: readonly { readonly at: number; readonly replicas: number }[];
@@ -9,8 +12,8 @@ export interface ScalingHistory {
 }
 
 /**
- * Starts a history with the current count as its first recommendation. A new leader therefore
- * observes a whole window before it scales down.
+ * Creates a scaling history whose first recommendation is the current replica count. As a result, a
+ * new leader waits for a full stabilization window before it scales down.
  */
 export function startHistory(replicas: number, now: number): ScalingHistory {
   return { recommendations: [{ at: now, replicas }], changes: [] };
@@ -41,8 +44,9 @@ export function recordChange(
 }
 
 /**
- * Returns the count nearest to `wanted` that all recommendations in the window agree with, and the
- * time until they allow any change in that direction.
+ * Applies the stabilization window: the replica count moves toward `wanted` only as far as the most
+ * conservative recent recommendation. Also returns the time until the window allows a change in
+ * that direction.
  */
 export function stabilize(
   { recommendations }: ScalingHistory,
@@ -68,7 +72,10 @@ export interface ScalingStep {
   readonly now: number;
 }
 
-/** Returns the count nearest to `wanted` that the rates allow, given the recent changes. */
+/**
+ * Returns the replica count closest to `wanted` that the rate limits allow, taking recent scaling
+ * into account.
+ */
 export function limitRate(
   { changes }: ScalingHistory,
   { rates, select }: ScalingRules,

@@ -19,7 +19,10 @@ import {
 
 const SELECTIONS = { Max: "max", Min: "min", Disabled: "disabled" } as const;
 
-/** Translates an autoscaler. `pod` is the pod template of its target. */
+/**
+ * Converts a HorizontalPodAutoscaler to a scaling policy. `pod` is the pod spec of the workload
+ * that it scales.
+ */
 export function toScalingPolicy({ spec }: HorizontalPodAutoscaler, pod: PodSpec): ScalingPolicy {
   const { minReplicas = 1, maxReplicas, behavior } = spec;
   const metrics = listHpaMetrics(spec);

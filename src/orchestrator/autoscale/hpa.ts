@@ -20,7 +20,7 @@ import type { ScalingTarget } from "./targets.ts";
 
 const KIND = "HorizontalPodAutoscaler";
 
-/** Presents HorizontalPodAutoscalers as scaling targets, and writes their status and events. */
+/** Converts HorizontalPodAutoscalers to scaling targets, and writes their status and events. */
 export class HpaReconciler {
   readonly #context: OrchestratorContext;
 
@@ -28,7 +28,10 @@ export class HpaReconciler {
     this.#context = context;
   }
 
-  /** Returns a step for each autoscaler. A step reads the store again, since steps take time. */
+  /**
+   * Returns one reconcile function per HorizontalPodAutoscaler. Each function re-reads the store,
+   * because the state may change while earlier functions run.
+   */
   listSteps(scale: (target: ScalingTarget) => Promise<void>): readonly (() => Promise<void>)[] {
     const { resources, services } = this.#context.view();
     const hpas = listResources(resources, KIND).map(({ object }) => object);

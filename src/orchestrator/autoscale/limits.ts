@@ -3,18 +3,21 @@ export const AUTOSCALE_INTERVAL_MS = 5_000;
 /** Samples from a task's first seconds are ignored, because they measure its startup. */
 export const WARM_UP_MS = 15_000;
 /**
- * After this time, a task that becomes ready again does not warm up again. Otherwise an overloaded
- * task with a flapping readiness probe would never be measured.
+ * Once a task is older than this, becoming ready no longer starts a new warm-up period. Otherwise
+ * an overloaded task with a flapping readiness probe would never be measured.
  */
 export const STARTUP_PERIOD_MS = 300_000;
 /**
- * Lower bound of every scale-down window. For this long after a change, samples may still describe
- * the load from before it, and acting on them would remove too many replicas.
+ * Minimum stabilization window for scaling down. Samples can lag a replica count change by this
+ * long, and acting on such stale samples would remove too many replicas.
  */
 export const MIN_SCALE_DOWN_WINDOW_MS = 20_000;
 /** The default scale-down window, as in Kubernetes. */
 export const DEFAULT_SCALE_DOWN_WINDOW_MS = 300_000;
-/** The scale-up window of a service with labels. It filters out a spike in one or two samples. */
+/**
+ * The scale-up stabilization window for services that configure autoscaling through labels. It
+ * filters out spikes that last one or two samples.
+ */
 export const SERVICE_SCALE_UP_WINDOW_MS = 12_000;
 /** A rollout blocks scaling down for at most this long, because a stalled one never ends. */
 export const MAX_ROLLOUT_HOLD_MS = 900_000;

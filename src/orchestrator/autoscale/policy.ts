@@ -21,18 +21,26 @@ export interface ScalingMetric {
   /** Measures one container instead of the whole task. */
   readonly container?: string | undefined;
   readonly target: UsageTarget;
-  /** The amount per task, in cores or bytes, that percentages refer to. */
+  /** The per-task amount, in cores or bytes, that equals 100% for a percentage target. */
   readonly base: { readonly name: string; readonly amount: number } | undefined;
 }
 
 /** The rules for one direction of scaling. */
 export interface ScalingRules {
-  /** The count changes only as far as all recommendations in this window agree. */
+  /**
+   * The stabilization window. The autoscaler uses the most conservative recommendation made within
+   * this time.
+   */
   readonly windowMs: number;
-  /** The fraction by which usage must differ from the target. */
+  /**
+   * The autoscaler does not scale unless usage differs from the target by more than this fraction.
+   */
   readonly tolerance: number;
   readonly rates: readonly ScalingRate[];
-  /** Whether the rate that allows the largest or the smallest change applies. */
+  /**
+   * Selects which rate limit applies: the most permissive (`max`) or the most restrictive (`min`).
+   * `disabled` prevents scaling in this direction.
+   */
   readonly select: "max" | "min" | "disabled";
 }
 

@@ -4,12 +4,13 @@ import type { ScalingMetric, ScalingPolicy } from "./policy.ts";
 export type TaskObservation =
   | { readonly state: "measured"; readonly usage: TaskUsageSample }
   /**
-   * `starting`: the task receives no traffic yet. `warming`: it does, but it started too recently
-   * to be measured. `missing`: it should have been measured, but there is no recent sample.
+   * A task without a usage measurement. A `starting` task receives no traffic yet. A `warming` task
+   * receives traffic but started too recently to be measured. A `missing` task should have a recent
+   * sample but has none.
    */
   | { readonly state: "starting" | "warming" | "missing" };
 
-/** Why a metric recommends the current replica count. */
+/** The reason why a metric recommends leaving the replica count unchanged. */
 export type MetricHold = "no-base" | "missing" | "starting" | "on-target";
 
 export interface MetricReading {
@@ -23,7 +24,10 @@ export interface MetricReading {
   readonly hold?: MetricHold;
 }
 
-/** Keeps a floating-point error from rounding an exact count up, or from exceeding a tolerance. */
+/**
+ * Margin for floating-point error when rounding replica counts up and when comparing against
+ * tolerances.
+ */
 const EPSILON = 1e-9;
 
 /**

@@ -8,14 +8,17 @@ import type { ScalingDecision } from "./decide.ts";
 import { SERVICE_SCALE_UP_WINDOW_MS } from "./limits.ts";
 import { DEFAULT_DOWN_RULES, DEFAULT_UP_RULES, type ScalingPolicy } from "./policy.ts";
 
-/** A service to scale, with the settings that its front end provides. */
+/** A service to scale, with the policy from its labels or from a HorizontalPodAutoscaler. */
 export interface ScalingTarget {
   readonly service: ServiceRow;
   readonly replicas: number;
   readonly policy: ScalingPolicy;
   /** True if another autoscaler has the same target. */
   readonly hasConflict?: boolean;
-  /** Returns changes to the front end's own objects, which are written with the service. */
+  /**
+   * Returns changes to related objects, such as the HorizontalPodAutoscaler's status. They are
+   * written atomically with the service.
+   */
   listChanges?(decision: ScalingDecision): readonly SwarmChange[];
 }
 

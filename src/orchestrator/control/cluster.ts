@@ -59,8 +59,8 @@ export function restrictCluster(
 }
 
 /**
- * Returns the cluster with a new CA, cross-signed by the old one so that agents trust it before
- * they learn of the rotation.
+ * Returns the cluster with a new CA. The old CA cross-signs the new one, so agents trust new
+ * certificates even before they learn of the rotation.
  */
 async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
   if (cluster.rotation !== undefined)

@@ -29,7 +29,10 @@ export const MAX_REMOVED_AGENTS = 1_000;
  * in the cluster row.
  */
 export const MAX_RETAINED_BINDINGS = 1_000;
-/** Maximum number of objects in one apply request, which is validated without yielding. */
+/**
+ * Maximum number of objects in one apply request. The limit is needed because validating a request
+ * blocks the event loop.
+ */
 export const MAX_APPLY_OBJECTS = 1_000;
 /** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */
 export const MAX_CHANGE_VALUE_LENGTH = 300;

@@ -73,13 +73,13 @@ export function removeNode(
 
 /**
  * Bans the agent of a removed node, because the agent may still be running or may restart. The ban
- * ends when the agent rejoins with a join token. An agent that left gracefully is banned only in a
- * restricted swarm.
+ * ends when the agent rejoins with a join token. An agent that left gracefully is banned only if
+ * the cluster restricts administrative access.
  */
 function banAgent(tx: Transaction, node: NodeRow): void {
   const { cluster } = tx.base;
-  // A restricted swarm also bans nodes that left gracefully, because they may have kept their
-  // certificates.
+  // If the cluster restricts administrative access, also ban nodes that left gracefully, because
+  // they may have kept their certificates.
   if (cluster === undefined || (hasLeftCluster(node) && cluster.restricted !== true)) return;
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
   const removedAgents = Object.fromEntries([

@@ -28,8 +28,8 @@ export function isSameOwner(a: Owner | undefined, b: Owner | undefined): boolean
 }
 
 /**
- * Returns a copy of the spec with its namespace and owner set. For each of the two fields, the
- * first element of `sources` that defines the field provides the value.
+ * Returns a copy of the spec with `Namespace` and `Owner` taken from `sources`. Each field comes
+ * from the first source that defines it.
  */
 export function withOwnership<Spec extends Ownership>(
   spec: Spec,

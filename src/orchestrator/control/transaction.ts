@@ -25,7 +25,10 @@ export class Transaction {
    */
   readonly #names = new Map<string, string | undefined>();
   readonly #trees = new Map<SwarmTable, CowTree<Row>>();
-  /** Changes that `#view` does not reflect yet. Most requests never read their own writes. */
+  /**
+   * Changes that have not been applied to `#view` yet. They are applied lazily, because most
+   * requests never read their own writes.
+   */
   readonly #unapplied: SwarmChange[] = [];
   readonly #commitHooks: (() => Promise<void>)[] = [];
   #view: SwarmView;

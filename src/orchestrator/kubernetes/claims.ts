@@ -16,8 +16,8 @@ import { translateNodeSelector } from "./translate/placement.ts";
 
 const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";
 /**
- * The label of a volume whose data is retained after its claim is deleted. A new claim with the
- * same name reuses the volume.
+ * Label that marks a volume whose data is retained after its PersistentVolumeClaim is deleted. A
+ * new claim with the same name reuses the volume.
  */
 const RETAIN_LABEL = "io.kvorum.retain";
 
@@ -28,7 +28,7 @@ export function findDefaultClassName(pass: Pass): string | undefined {
     ?.metadata.name;
 }
 
-/** Binds claims to volumes, and deletes the volumes of deleted claims. */
+/** Binds PersistentVolumeClaims to volumes, and deletes the volumes of deleted claims. */
 export function reconcileClaims(pass: Pass): void {
   const rows = new Map(pass.listOwned("volumes").map((row) => [row.spec.Name, row]));
   for (const claim of pass.list("PersistentVolumeClaim")) {
@@ -103,7 +103,10 @@ function bindClaim(pass: Pass, claim: PersistentVolumeClaim, row: VolumeRow | un
     });
 }
 
-/** Returns the volume that the claim is bound to, or else an available one that satisfies it. */
+/**
+ * Returns the PersistentVolume that a PersistentVolumeClaim is bound to. If the claim is unbound,
+ * returns an available volume that satisfies it.
+ */
 function findVolume(
   pass: Pass,
   { metadata, spec }: PersistentVolumeClaim,

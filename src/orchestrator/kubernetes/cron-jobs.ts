@@ -10,7 +10,9 @@ import type { Pass } from "./pass.ts";
 
 const MINUTE_MS = 60_000;
 
-/** Creates a Job for the latest due time of a CronJob, and prunes its finished jobs. */
+/**
+ * Creates a Job for a CronJob's most recent scheduled time, and prunes the CronJob's finished Jobs.
+ */
 export function reconcileCronJob(pass: Pass, cronJob: CronJob): void {
   const { metadata, spec } = cronJob;
   const jobs = pass

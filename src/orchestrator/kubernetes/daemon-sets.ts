@@ -38,7 +38,8 @@ export function reconcileDaemonSet(pass: Pass, set: DaemonSet): void {
   });
   const live = syncPods(pass, tasks, () => ({ controller: set, template }));
   recordRevision(pass, set, live);
-  // During a surge a node has two pods. The old one must not count toward a finished rollout.
+  // During a surge update, a node has both an old and a new pod. Count only the new pod, so that
+  // the old pod does not make the rollout look complete.
   const updated = filterByRevision(live, revision);
   const updatedNodes = new Set(updated.map(({ nodeId }) => nodeId));
   const newest = [...updated, ...live.filter(({ nodeId }) => !updatedNodes.has(nodeId))];

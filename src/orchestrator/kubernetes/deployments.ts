@@ -166,7 +166,10 @@ function buildAvailability(isAvailable: boolean): Condition {
   };
 }
 
-/** Returns the `Progressing` condition. Its update time is the last time that a pod advanced. */
+/**
+ * Returns the Deployment's `Progressing` condition. `lastUpdateTime` is the last time that the
+ * rollout made progress.
+ */
 function buildProgress(
   pass: Pass,
   { spec, status: before }: Deployment,

@@ -41,7 +41,10 @@ export function collectGarbage(pass: Pass): void {
   }
 }
 
-/** Makes an object wait for its own dependents, so that its owner waits for them too. */
+/**
+ * Adds the `foregroundDeletion` finalizer to an object, so that foreground deletion cascades to the
+ * object's dependents.
+ */
 function withForegroundDeletion<T extends AnyObject>(object: T): T {
   const { finalizers = [] } = object.metadata;
   return withMetadata(object, { finalizers: [...new Set([...finalizers, "foregroundDeletion"])] });

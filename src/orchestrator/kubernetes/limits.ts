@@ -13,7 +13,7 @@ export const MAX_EVENTS_PER_NAMESPACE = 1000;
 export const MAX_LOAD_BALANCER_ADDRESSES = 10;
 /** Maximum number of addresses in an EndpointSlice. This limit does not affect routing. */
 export const MAX_LISTED_ENDPOINTS = 1000;
-/** A CronJob starts only its latest missed run, and looks for it at most this far back. */
+/** How far back the controller searches for a CronJob's most recent missed run. */
 export const MAX_CRON_LOOKBACK_MS = 366 * 86_400_000;
 /** Maximum length of a host name or service name, each of which must be a valid DNS label. */
 export const MAX_LABEL_LENGTH = 63;

@@ -17,7 +17,10 @@ import { reconcileReplicaSet } from "./replica-sets.ts";
 import { reconcileServices } from "./services.ts";
 import { reconcileStatefulSet } from "./stateful-sets.ts";
 
-/** Runs every controller on one namespace. Later controllers read what earlier ones staged. */
+/**
+ * Runs every controller on one namespace. Each controller sees the changes that earlier controllers
+ * have staged.
+ */
 export function reconcileNamespace(pass: Pass): void {
   const namespace = pass.get("Namespace", pass.namespace);
   if (namespace !== undefined && isTerminating(namespace)) emptyNamespace(pass, namespace);

@@ -15,8 +15,8 @@ export function removeUnusedServices(pass: Pass): void {
 }
 
 /**
- * Finds a service that runs a workload's pods for an earlier owner. The workload takes it over, so
- * that the pods keep running after a deletion with the orphan policy.
+ * Finds the service that a deleted workload left behind and that still runs this workload's pods.
+ * Adopting that service keeps the pods running after an orphan deletion.
  */
 export function findOrphanedService(pass: Pass, workload: KubeObject): ServiceRow | undefined {
   if (workload.kind === "Job" || workload.kind === "Pod") return undefined;

@@ -37,7 +37,7 @@ export interface PassOptions {
   readonly owned: OwnedRowIndex;
 }
 
-/** Tables whose rows consist of a spec that a controller derives from one object. */
+/** Tables in which each row is generated from a single Kubernetes object. */
 type DerivedTable = "secrets" | "configs" | "endpoints" | "routes";
 
 /**
@@ -131,7 +131,9 @@ export class Pass {
     return this.#owned.list(table, this.namespace);
   }
 
-  /** Stages a change to a row of the workload model. */
+  /**
+   * Stages a change to a store row that is not a Kubernetes object, such as a service or volume.
+   */
   write(change: SwarmChange): void {
     this.#rowChanges.push(change);
   }

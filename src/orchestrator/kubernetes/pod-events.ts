@@ -4,7 +4,7 @@ import { type EventReport, recordEvent, recordWarning } from "./events.ts";
 import { findCondition } from "./objects.ts";
 import type { Pass } from "./pass.ts";
 
-/** Reasons for which a container waits in the normal course of starting. */
+/** Container waiting reasons that are part of a normal startup. */
 const ROUTINE_WAITS = ["ContainerCreating", "PodInitializing"];
 
 /** Records an event for each notable difference between two versions of a pod. */

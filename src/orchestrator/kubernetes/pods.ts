@@ -46,7 +46,7 @@ export interface PodCounts {
   readonly availableReplicas: number;
 }
 
-/** Updates every Pod from its task, runs the pods that users created, and removes deleted ones. */
+/** Updates each Pod from its task, runs standalone Pods, and removes deleted Pods. */
 export function reconcilePods(pass: Pass): void {
   for (const pod of pass.list("Pod")) {
     if (isDerivedPod(pod)) reconcileDerivedPod(pass, pod);
@@ -130,8 +130,8 @@ function createPod(
 const podSpecCache = new WeakMap<PodSpec, PodSpec>();
 
 /**
- * Adds the defaults that a pod has and a template lacks. Otherwise the API would add them on the
- * first edit, and refuse that as a change of the spec.
+ * Applies Pod defaults to a template's pod spec. Otherwise the API would apply the defaults on the
+ * pod's first edit, and then reject the edit for changing the spec.
  */
 function applyPodDefaults(spec: PodSpec): PodSpec {
   const cached = podSpecCache.get(spec);

@@ -32,7 +32,10 @@ export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationCon
   pass.put({ ...set, status: buildReplicaStatus(pass, set, live) });
 }
 
-/** Restores a Deployment's template, so that its orphaned ReplicaSet keeps the same revision. */
+/**
+ * Removes the pod template hash label. The result equals the Deployment's original template, so an
+ * orphaned ReplicaSet keeps the same revision.
+ */
 function omitHashLabel(template: PodTemplateSpec): PodTemplateSpec {
   const { [HASH_LABEL]: hash, ...labels } = template.metadata?.labels ?? {};
   return hash === undefined

@@ -58,6 +58,7 @@ export function findTaskTemplate(pass: Pass, set: StatefulSet, task: TaskRow): P
   if (hash === getTemplateRevision(current)) return current;
   const revision = pass.get("ControllerRevision", `${set.metadata.name}-${hash}`);
   const template = omitFields(asFields(getPath(revision, "data.spec.template")), "$patch");
-  // Users can edit a revision, so its digest must match.
+  // Users can edit a ControllerRevision, so use its template only if the template still has the
+  // expected hash.
   return hashValue(template) === hash ? (template as object as PodTemplateSpec) : current;
 }

@@ -70,8 +70,8 @@ function translatePort(pass: Pass, service: Service, port: ServicePort): Endpoin
 }
 
 /**
- * Describes the component or service that already uses this port on the nodes and takes precedence
- * over the load balancer. Returns `undefined` if there is none.
+ * Returns a description of the service or component that already uses a load balancer's port on the
+ * nodes, or `undefined` if the load balancer can use the port.
  */
 function findPortHolder(
   { view }: Pass,

@@ -18,7 +18,7 @@ import { findOrphanedService } from "./orphans.ts";
 import type { Pass } from "./pass.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
 
-/** How a Kubernetes object runs as a service. */
+/** A Kubernetes workload and the settings of the service that runs its pods. */
 export interface Workload {
   readonly object: KubeObject;
   readonly pod: PodSource;
@@ -69,8 +69,9 @@ function buildServiceSpec(
     Owner: toOwner(object),
     ...service,
   };
-  // Reuse the stored task spec if the pod template is unchanged. The translation also depends on
-  // other objects and on the Kvorum version, so translating again could replace running pods.
+  // Reuse the stored task spec if the pod template is unchanged. Translating again could produce a
+  // different spec and restart the pods, because the translation also depends on other objects and
+  // on the Kvorum version.
   if (row !== undefined && getTaskRevision(row.spec.TaskTemplate) === pod.revision) {
     const { TaskTemplate, EndpointSpec } = row.spec;
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };

@@ -27,7 +27,7 @@ export function listFailureProblems(state: ServiceState): readonly Problem[] {
   const looping = slots.filter(({ tasks, failures }) => isCrashLoop(tasks, failures, state.now));
   const failures = slots.flatMap((slot) => slot.failures);
   const problems = [...new Set(Object.values(PROBLEM_CODES))].flatMap((code) => {
-    // A crash loop already stands for its plain failures.
+    // Omit `task-failed` if a crash loop is reported, because the crash loop covers those failures.
     if (code === "task-failed" && looping.length > 0) return [];
     const matching = failures.filter(({ cause }) => PROBLEM_CODES[cause] === code);
     const latest = findLatestFailure(matching);
@@ -37,14 +37,17 @@ export function listFailureProblems(state: ServiceState): readonly Problem[] {
   const [first] = looping;
   if (first === undefined) return problems;
   const latest = findLatestFailure(looping.flatMap((slot) => slot.failures));
-  // A program that keeps exiting with code 0 loops without any failure.
+  // A crash loop may have no recorded failure, because the program can keep exiting with code 0.
   const task = first.tasks.find(hasEnded) ?? first.tasks[0];
   const details = latest === undefined ? task && { task } : getFailureDetails(latest);
   const Count = looping.reduce((sum, slot) => sum + countRestarts(slot.tasks), 0);
   return [...problems, buildProblem(state, "crash-loop", { ...details, Count })];
 }
 
-/** Returns a slot's failures that are recent, or from which it will not recover by itself. */
+/**
+ * Returns a slot's recent failures, and any older failures from which the slot cannot recover
+ * without intervention.
+ */
 function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readonly TaskFailure[] {
   const failures = slot.flatMap(listTaskFailures);
   if (failures.length === 0) return failures;
@@ -85,7 +88,8 @@ function isContainerLooping(container: ContainerStatus, now: number): boolean {
   const exits = state === "waiting" ? restarts + 1 : restarts;
   const wasShort = lastExit.finishedAt - lastExit.startedAt < STABLE_RUN_MS;
   const isStable = state === "running" && now - startedAt >= STABLE_RUN_MS;
-  // Two exits suffice, as for the backoff, so that the problem persists between the delays.
+  // Report a crash loop from the second exit on, which is when the restart backoff begins. The
+  // problem then stays visible while the container briefly runs between restart delays.
   return exits >= 2 && wasShort && !isStable;
 }
 

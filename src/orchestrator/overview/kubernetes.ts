@@ -7,7 +7,9 @@ import { getTemplateRevision } from "../kubernetes/workloads.ts";
 /** Services by the UID of the object that owns them. */
 type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
 
-/** Returns the problems that only the Kubernetes objects show, and their services do not. */
+/**
+ * Returns the problems that are visible on Kubernetes objects but not on their underlying services.
+ */
 export function listKubernetesProblems(view: SwarmView): readonly Problem[] {
   if (view.resources.size === 0) return [];
   const services: OwnedServices = new Map(
@@ -24,7 +26,8 @@ function listInvalidWorkloads(view: SwarmView, services: OwnedServices): readonl
     if (event.reason !== "FailedCreate" || !isKind(kind)) continue;
     const object = getResource(view.resources, kind, namespace, name)?.object;
     const service = services.get(uid);
-    // An event outlives the error that it reports.
+    // Skip the event if its workload was deleted or has since been applied, because events remain
+    // after the error is resolved.
     if (object?.metadata.uid !== uid || (service !== undefined && isApplied(view, object, service)))
       continue;
     if (updatedAt < (latest.get(uid)?.At ?? 0)) continue;

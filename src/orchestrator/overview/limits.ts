@@ -11,9 +11,13 @@ export const START_GRACE_MS = 30_000;
 /** How long a summary of unchanged state is reused. Problems also appear and expire with time. */
 export const MAX_SUMMARY_AGE_MS = 5_000;
 /**
- * A summary of changed state is reused for this multiple of the time that it took to compute. This
- * limits its share of the CPU in a large cluster, and keeps a small cluster's summary current.
+ * After the state changes, a cached summary is still served for this factor times the time that it
+ * took to compute. This limits CPU use in large clusters, while summaries of small clusters stay
+ * current.
  */
 export const SUMMARY_REUSE_FACTOR = 10;
-/** Upper bound of that reuse, so that a failure always appears promptly. */
+/**
+ * Maximum time for which a cached summary is served after the state changes, so that failures
+ * appear promptly.
+ */
 export const MAX_SUMMARY_STALENESS_MS = 1_000;

@@ -33,7 +33,8 @@ function findDependencyProblem(state: ServiceState): Problem | undefined {
   if (desired === 0 && service.spec.Mode.Replicated !== undefined) return undefined;
   const Message = findUnmetDependency(view, service, slots);
   if (Message === undefined) return undefined;
-  // Waiting is a normal step of a deployment. A dependency that fails has a problem of its own.
+  // Report only a warning, because waiting for a dependency is normal during a deployment. A failed
+  // dependency is reported separately.
   return buildProblem(state, "dependency-unmet", { Message, Severity: "warning" });
 }
 
@@ -93,7 +94,8 @@ function findMissingReplicas(state: ServiceState): Problem | undefined {
   const isStarting = starting.length > 0 || now - service.updatedAt < START_GRACE_MS;
   if (overdue === undefined && isStarting) return undefined;
   const stopped = state.slots.find(isSlotExhausted)?.[0];
-  // A program that finished and must not be restarted has done its work.
+  // A replica is not missing if its task completed successfully and the restart policy forbids a
+  // restart.
   if (overdue === undefined && stopped?.status.state === "complete") return undefined;
   const task = overdue ?? stopped;
   return buildProblem(state, "replicas-missing", {
@@ -117,7 +119,7 @@ function findFailedUpdate(state: ServiceState): Problem | undefined {
   };
   if (status.state === "paused") return buildProblem(state, "update-paused", details);
   if (status.state === "rollback_paused") return buildProblem(state, "rollback-paused", details);
-  // Users also roll back versions that work, which is not a problem.
+  // Report a rollback only if the update failed, because users also roll back healthy versions.
   const hasFailed = failure !== undefined || service.versions[0]?.unhealthy === true;
   return hasFailed && now - At < RECENT_ROLLBACK_MS
     ? buildProblem(state, "update-rolled-back", details)

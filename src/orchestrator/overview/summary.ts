@@ -98,7 +98,8 @@ function listNodeProblems({ status, description }: NodeRow, node: OverviewNode):
   const problems: Problem[] = [];
   if (node.Status === "draining")
     problems.push({ ...about, Code: "node-draining", Severity: "warning" });
-  // A node that has never had a Docker Engine reports an outage too, but no version.
+  // A node that never had a Docker Engine also reports an outage. Skip such nodes, which have an
+  // empty engine version.
   if (description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "") {
     const Message = description.MissingCapabilities?.containers?.reason ?? "";
     problems.push({ ...about, Code: "engine-down", Severity: "critical", Message });

@@ -21,7 +21,7 @@ export function getUnmovableReason(service: ServiceRow): string | undefined {
   if (Mode.Replicated === undefined) return "it is not replicated";
   if (getServiceOptions(Labels).placement === "binpack")
     return "it fills one node after the other on purpose";
-  // A stop-first move would interrupt the only task.
+  // With a single replica and stop-first order, moving the task would cause downtime.
   if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first")
     return "it has one task, and is not updated start-first";
   if (spec.Identity !== undefined) return "its replicas have stable identities";
@@ -67,7 +67,10 @@ export function findBestMove(
 
 interface HostLoad {
   readonly host: Host;
-  /** For each placement preference level, the node's branch and the service's task count in it. */
+  /**
+   * One entry per spread preference: the group of nodes that this node belongs to, and the number
+   * of the service's tasks in that group.
+   */
   readonly branches: readonly (readonly [branch: string, tasks: number])[];
   /** Task counts on the node: for this service, and for all services. */
   readonly own: number;

@@ -17,9 +17,9 @@ interface SlotProgress {
   /** Tasks that should still be running, but that the update must stop. */
   readonly outdated: readonly TaskRow[];
   /**
-   * In `waiting`, the slot needs a new task. In `surging`, it has both an old and a new task. In
-   * `updated`, it has only a new task or is about to get one. In `exempt`, the update skips the
-   * slot.
+   * The slot's update phase. A `waiting` slot needs a new task. A `surging` slot has both an old
+   * and a new task. An `updated` slot has only a new task or is about to get one. An `exempt` slot
+   * is skipped.
    */
   readonly phase: "waiting" | "surging" | "updated" | "exempt";
   readonly isAvailable: boolean;
@@ -31,8 +31,8 @@ interface RemainingBudget {
   /** How many more available slots may be stopped. */
   available: number;
   /**
-   * How many more unavailable slots may be stopped. Stopping them does not reduce availability now,
-   * but their tasks may recover, so a broken version must not replace all of them.
+   * How many more unavailable slots may be stopped. The limit exists because their old tasks may
+   * still recover, whereas the new version may be broken.
    */
   unavailable: number;
 }

@@ -92,9 +92,8 @@ export class ServiceDraft {
   }
 
   /**
-   * Returns the slots that may need work. The others are settled: they have exactly one task, which
-   * is running as desired on a suitable node. Nearly all slots are settled, and they matter only
-   * for counting tasks or comparing them with the spec.
+   * Returns the slots that may need changes. All other slots are settled, which means that they
+   * have exactly one task and it is running as desired on a suitable node.
    */
   openSlots(): readonly (readonly [SlotKey, Slot])[] {
     return [...this.#open].map((key) => [key, this.slot(key)]);
@@ -147,7 +146,8 @@ export class ServiceDraft {
     this.#specMatcher = new SpecMatcher(this.#service, this.findNode);
     this.#fitness = new FitnessChecker(this.#service, this.planState.nodeLoads);
     this.planState.putService(this.#service.id, this.#service);
-    // New ports, a new job run and a rollback each change which tasks are current.
+    // Recheck the dependencies, because new ports, a new job run or a rollback can change which
+    // tasks count as current.
     this.unmetDependency = this.context.findUnmetDependency(this.#service);
   }
 

@@ -14,10 +14,9 @@ import { getUpdateBudget, hasUpdateBudget } from "./update-config.ts";
 const PREPARED = getTaskStateRank("ready");
 
 /**
- * Replaces each slot's older tasks with its newest task. If the new task's desired state is
- * `running`, it takes over once it is available. If its desired state is `ready`, it is prepared
- * first and starts after the old task has stopped. The old task therefore keeps running if the new
- * task cannot be prepared.
+ * Replaces each slot's older tasks with its newest task. With start-first order, the old task stops
+ * once the new task is available. With stop-first order, the old task stops once the new task is
+ * prepared, and the new task starts afterwards.
  */
 export function planHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots())
@@ -86,8 +85,8 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
     return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
   if (status.state !== "pending")
     return desiredState === "ready" ? getTaskStateRank(status.state) >= PREPARED : hasTakenOver();
-  // The new task is not scheduled yet. Keep an older task on a down node, because the node may
-  // return first.
+  // The new task is not scheduled yet. If the older task's node is down, keep the older task,
+  // because its node may recover before the new task is scheduled.
   if (fitness !== "good") return fitness === "moving";
   if (isHeld(draft, newest)) return false;
   const { planState } = draft;

@@ -8,8 +8,9 @@ import type { Slot, SlotKey } from "./service-tasks.ts";
 import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
 
 /**
- * Reports whether a task holds its slot's identity. A task holds it until its node reports that the
- * task has ended, or until the node is removed.
+ * Reports whether a task still occupies a slot with a stable identity, as in a StatefulSet. A
+ * scheduled task occupies its slot until its node reports that the task has ended, or until the
+ * node is removed.
  */
 export function holdsIdentity(draft: ServiceDraft, task: TaskRow): boolean {
   return (

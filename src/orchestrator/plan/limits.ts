@@ -3,8 +3,8 @@ export const DEFAULT_TASK_HISTORY = 5;
 /** Hard limit on tasks retained per slot, because every server holds each row in memory. */
 export const MAX_TASK_HISTORY = 1_000;
 /**
- * Default restart delay. It applies once two consecutive tasks have each run for less than this
- * time. The value matches Swarm.
+ * Default restart delay, as in Swarm. It is also the run time below which an exit counts as early.
+ * The delay applies from the second consecutive early exit.
  */
 export const DEFAULT_RESTART_DELAY_MS = 5_000;
 /**
@@ -26,9 +26,8 @@ export const FAILOVER_RECHECK_DELAY_MS = 250;
  */
 export const LOST_SHUTDOWN_DELAY_MS = 500;
 /**
- * Number of in-flight replacement tasks at which the planner defers stopping the replaced tasks,
- * because stopping them would double the number of writes. A task's shutdown is deferred for up to
- * `MAX_LOST_SHUTDOWN_DELAY_MS` after its replacement was created.
+ * While this many failovers are in progress, the planner defers stopping the old tasks, which would
+ * double the number of writes. Each stop is deferred for at most `MAX_LOST_SHUTDOWN_DELAY_MS`.
  */
 export const BUSY_RECOVERY_THRESHOLD = 100;
 export const MAX_LOST_SHUTDOWN_DELAY_MS = 10_000;
@@ -40,8 +39,8 @@ export const UNSTARTED_STOP_WAIT_MS = 10_000;
 /** Default time for which an update monitors a new task for failure. Matches Swarm. */
 export const DEFAULT_MONITOR_MS = 5_000;
 /**
- * Maximum restart timestamps stored for a restart policy with a window. A policy that allows more
- * attempts is evaluated over a proportional part of its window.
+ * Maximum number of restart timestamps stored for a restart policy with a `Window`. If
+ * `MaxAttempts` is larger, both the attempt limit and the window are scaled down by the same ratio.
  */
 export const MAX_RESTART_TIMESTAMPS = 32;
 /**

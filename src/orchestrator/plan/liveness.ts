@@ -13,12 +13,12 @@ export function hasStarted({ status }: TaskRow): boolean {
 }
 
 /**
- * Returns the Unix time in milliseconds until which a task must be assumed to be running. Returns 0
- * if the task cannot be running, and normally infinity otherwise.
+ * Returns the Unix time in milliseconds until which the planner must assume that a task is running.
+ * The result is 0 for an unscheduled or ended task, and usually infinity for any other task.
  *
- * The result is finite if the task was stopped before it started and its node is ready. A ready
- * node reports starts promptly, so after a timeout the planner assumes that the task will never
- * start, even if a broken Docker Engine prevents its cleanup.
+ * The exception is a task that was told to stop before it started and whose node is ready. A ready
+ * node reports starts promptly, so such a task counts as stopped after a timeout, even if a broken
+ * Docker Engine prevents its cleanup.
  */
 export function getAssumedRunningUntil(task: TaskRow, node: NodeRow | undefined): number {
   if (!isPlaced(task) || hasEnded(task)) return 0;

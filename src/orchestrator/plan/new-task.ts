@@ -17,7 +17,7 @@ interface NewTask {
   readonly desiredState: TaskState;
   readonly notBefore?: number | undefined;
   readonly restarts?: TaskRestarts | undefined;
-  /** Why the task was created, as reported by `why`. */
+  /** The reason for creating the task. The `why` command shows it. */
   readonly by: TaskReasonBy;
   readonly message: string;
 }

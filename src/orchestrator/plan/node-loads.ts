@@ -28,7 +28,7 @@ export interface Host {
   /** Reserved generic resources: amounts by kind, and named resources as `kind=value`. */
   readonly generic: ReadonlyMap<string, number>;
   readonly named: ReadonlySet<string>;
-  /** Host-mode ports in use, as the keys of `listHostPortClaims`. */
+  /** Usage counts of host-mode ports, indexed by the keys that `listHostPortClaims` returns. */
   readonly ports: ReadonlyMap<string, number>;
 }
 

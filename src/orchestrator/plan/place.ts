@@ -256,7 +256,10 @@ function assign(
   });
 }
 
-/** Binds a task's volume objects to its node, and returns their IDs for the task's row. */
+/**
+ * Binds a task's volumes to the task's node, and returns the volume names and IDs to store with the
+ * task.
+ */
 function bindVolumes(
   { planState, context }: ServiceDraft,
   task: TaskRow,

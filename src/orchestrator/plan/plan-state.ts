@@ -78,8 +78,8 @@ export class PlanState {
 }
 
 /**
- * Returns 1 if the task was created for this reason and is starting. Pending tasks do not count,
- * since they put no load on a node.
+ * Returns 1 if the task is starting and was created for the reason `by`, and 0 otherwise. Pending
+ * tasks do not count, since they put no load on a node.
  */
 function countStarting(task: TaskRow | undefined, by: TaskReasonBy): 0 | 1 {
   if (task?.reason?.by !== by || !shouldTaskRun(task)) return 0;

@@ -221,7 +221,7 @@ export class Planner {
 
   /**
    * Returns the changes that allocate subnets to networks. Call this before planning services,
-   * which depend on them.
+   * because their tasks need addresses from these subnets.
    */
   networks(): readonly SwarmChange[] {
     const { cluster, nodes } = this.#view ?? {};

@@ -6,13 +6,18 @@ export function getPublishedPortKey({ PublishedPort = 0, Protocol = "tcp" }: Por
   return `${PublishedPort}/${Protocol}`;
 }
 
-/** Returns the keys that a host-mode port occupies on its node. */
+/**
+ * Returns the lookup keys that mark a host-mode port as used on its node, such as `8080/tcp` and
+ * `*:8080/tcp`.
+ */
 export function listHostPortClaims(port: PortConfig): readonly string[] {
   const key = getPublishedPortKey(port);
   return [key, `${getListenAddress(port)}:${key}`];
 }
 
-/** Returns the keys that must be unoccupied for a host-mode port to be free. */
+/**
+ * Returns the lookup keys of the port reservations that would conflict with this host-mode port.
+ */
 export function listHostPortConflicts(port: PortConfig): readonly string[] {
   const [key, address] = [getPublishedPortKey(port), getListenAddress(port)];
   return address === "*" ? [key] : [`${address}:${key}`, `*:${key}`];

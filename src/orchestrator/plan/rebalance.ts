@@ -35,8 +35,8 @@ export function planRebalancing(draft: ServiceDraft): void {
 }
 
 /**
- * Returns the time from which all tasks have been stable long enough for a move, or `undefined` if
- * some are not ready.
+ * Returns the earliest time at which all of the service's tasks will have been stable long enough
+ * to allow a move. Returns `undefined` if any task is not ready.
  */
 function getStableTime(draft: ServiceDraft): number | undefined {
   const { UpdateConfig } = draft.service.spec;

@@ -50,9 +50,9 @@ function chooseFreeSlots(
 }
 
 /**
- * Removes surplus slots: first those without a running task, then those without a ready one, then
- * those on the nodes with the most tasks of the service. A stateful service always loses its
- * highest-numbered slots, so that it is predictable which data remains.
+ * Removes surplus slots when scaling down. Slots without a running task go first, then slots
+ * without a ready task, then slots on the nodes that run the most replicas. A stateful service
+ * always loses its highest-numbered slots, so users can predict which data remains.
  */
 function removeSurplus(
   draft: ServiceDraft,

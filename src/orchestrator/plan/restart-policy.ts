@@ -19,7 +19,8 @@ export function mayRestart(task: TaskRow, now: number): boolean {
   if (MaxAttempts === 0) return true;
   const { count, times } = task.restarts ?? { count: 0, times: [] };
   if (Window === 0) return count < MaxAttempts;
-  // Only the most recent restart times are stored, so scale the window down proportionally.
+  // If `MaxAttempts` exceeds the number of stored restart times, scale the attempt limit and the
+  // window down by the same ratio.
   const stored = Math.min(MaxAttempts, MAX_RESTART_TIMESTAMPS);
   const windowMs = (nanosToMs(Window) * stored) / MaxAttempts;
   return times.filter((at) => now - at < windowMs).length < stored;

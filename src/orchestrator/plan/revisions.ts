@@ -45,8 +45,8 @@ export function buildNewService(
 }
 
 /**
- * Returns the service with a new spec. Every change except scaling records the old spec as a
- * version. Only a change of the workload starts a new update or job run.
+ * Returns the service with a new spec. The old spec is added to the version history unless only the
+ * replica count changed. A new update or job run starts only if the workload changed.
  */
 export function applyServiceSpecUpdate(
   service: ServiceRow,
@@ -266,7 +266,10 @@ function lastHealthyVersion({ versions }: ServiceRow): ServiceVersion | undefine
   return versions.find(({ unhealthy }) => unhealthy !== true);
 }
 
-/** Returns the version to use instead of the previous spec if that spec never became healthy. */
+/**
+ * Returns the last healthy version as the rollback target if the previous spec never became
+ * healthy. Otherwise returns `undefined`.
+ */
 function replaceUnhealthyPrevious(
   service: ServiceRow,
   context: RevisionContext,

@@ -114,7 +114,10 @@ export function findDataNode(
   return first && describeNode(first.nodeId, findNode(first.nodeId));
 }
 
-/** Returns the node to which a task of the draft is restricted, if any. */
+/**
+ * Returns the node that holds a task's local volume data, or `undefined` if the task may run on any
+ * node.
+ */
 export function getTaskDataNode(draft: ServiceDraft, task: TaskRow): DataNode | undefined {
   if (!requiresLocalVolumeNode(draft.service, task)) return undefined;
   return findDataNode(draft.service, task.slot, draft.slot(task.slot), {

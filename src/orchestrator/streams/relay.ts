@@ -54,7 +54,7 @@ class Condition {
 
 interface End {
   readonly key: string;
-  /** The frames that this end has yet to receive. */
+  /** Buffered frames that this end of the stream has not read yet. */
   inbox: StreamFrame[];
   inboxBytes: number;
   isUsed: boolean;
@@ -87,8 +87,9 @@ export class StreamRelay {
   }
 
   /**
-   * Offers an authorized request to a node, and returns the client's key once the node has accepted
-   * it. Calls `wakeNode` if the node is not polling for streams.
+   * Opens a stream to a node for an authorized request. Once the node accepts the stream, returns
+   * the key that identifies the client's end. Calls `wakeNode` if the node is not polling for
+   * streams.
    */
   async open(nodeId: string, request: StreamRequest, wakeNode: () => void): Promise<string> {
     if (this.#sides.size >= 2 * MAX_STREAMS)

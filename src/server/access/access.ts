@@ -124,7 +124,10 @@ export class AclEnforcer {
   }
 }
 
-/** Returns the response to a transaction with denied operations, or `undefined` to proceed. */
+/**
+ * Returns an error response if any operation in the transaction is denied, or `undefined` if the
+ * request may proceed.
+ */
 function rejectDeniedTransaction<M extends MethodName>(
   method: M,
   requester: AuthorizationContext,

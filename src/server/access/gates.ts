@@ -213,7 +213,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
-  // The orchestrator also checks the `host` rule, against the rows that it is about to write.
+  // The orchestrator performs an additional check: it applies the `host` ACL rule to the objects
+  // that it is about to write.
   ...forEachControlMethod(() => operatorWrite),
   "Workload.List": operatorRead,
   "Swarm.Request": {
@@ -303,8 +304,8 @@ function checkKeyring(isAllowed: boolean, operation: string): void {
 }
 
 /**
- * Requires write access to both the current and the new name of a query. For a query without a name
- * or template, knowing its ID is sufficient.
+ * Requires write access to both the current and the new name of a prepared query. A query that has
+ * no name and is not a template can be modified by any caller that knows its ID.
  */
 function checkQuery(
   { authorizer, state }: AuthorizationContext,

@@ -7,7 +7,9 @@ import {
 } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
-/** Grants for anonymous requests until the leader has created the anonymous token. */
+/**
+ * Empty permissions, used for anonymous requests until the leader has created the anonymous token.
+ */
 export const NO_GRANTS: TokenGrants = {
   accessorId: "",
   isManagement: false,

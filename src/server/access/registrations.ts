@@ -41,8 +41,8 @@ export function checkRegistration(
 }
 
 /**
- * Returns true if the service instance being registered is a task that belongs to the named service
- * and runs on this node, and if the caller has write access to the node.
+ * Returns true if the instance is an orchestrator task of the named service on this node, and the
+ * caller has write access to the node.
  */
 function canRegisterTask(
   { authorizer, state }: AuthorizationContext,

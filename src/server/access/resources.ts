@@ -27,8 +27,8 @@ export function allowsResources(
 }
 
 /**
- * A token that has access only to certain namespaces needs the `host` rule even if
- * `enable_host_policy` is off.
+ * Reports whether the token may run pods with host access. A namespace-scoped token needs an
+ * explicit `host` rule, even if `enable_host_policy` is off.
  */
 export function allowsHostPods(authorizer: Authorizer): boolean {
   return (

@@ -3,8 +3,9 @@ import { type AuthorizationContext, requirePermission } from "./gate.ts";
 import { allowsResources } from "./resources.ts";
 
 /**
- * Requires read access for logs and write access for other streams: `operator` for any task, or
- * `kubernetes_namespace` for a pod. The orchestrator checks the `host` rule.
+ * Authorizes a stream. Logs require read access, and other streams require write access. The
+ * `operator` rule grants access to any task, and a `kubernetes_namespace` rule to that namespace's
+ * pods. The orchestrator checks the `host` rule separately.
  */
 export function checkStreamAccess(
   { authorizer, state }: AuthorizationContext,

@@ -22,7 +22,10 @@ export interface ServerAclSettings {
   readonly primary?: string | undefined;
   /** Returns the token for requests to the primary datacenter (`acl.tokens.replication`). */
   readonly replicationToken?: (() => string) | undefined;
-  /** The bootstrap reset file. It permits another ACL bootstrap if it contains the reset index. */
+  /**
+   * Reads and removes the ACL bootstrap reset file. ACLs can be bootstrapped again if this file
+   * contains the index of the previous bootstrap.
+   */
   readonly reset?: { read(): Promise<number | undefined>; remove(): Promise<void> } | undefined;
 }
 

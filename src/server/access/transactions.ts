@@ -106,8 +106,8 @@ function checkServiceWrite(
 }
 
 /**
- * Requires write access to the service or node of the new check, and to that of the check being
- * replaced.
+ * Requires write access to the service or node that the check belongs to. If the check replaces an
+ * existing check, the same requirement applies to the existing one.
  */
 function checkCheckWrite(
   requester: AuthorizationContext,

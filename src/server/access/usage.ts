@@ -7,11 +7,14 @@ function canReadNodeUsage(requester: AuthorizationContext, node: string): boolea
   return requester.authorizer.allowsGlobal("operator", "read") || canReadNode(requester, node);
 }
 
-/** Reports whether the token may read all workloads, or the Kubernetes namespace of this one. */
+/**
+ * Reports whether the token may read a workload, through either the `operator` rule or a rule for
+ * the workload's Kubernetes namespace.
+ */
 function canReadWorkload({ authorizer, state }: AuthorizationContext, serviceId: string): boolean {
   if (authorizer.allowsGlobal("operator", "read")) return true;
   const { Owner, Namespace = "" } = state.swarm.view().services.get(serviceId)?.spec ?? {};
-  // A Compose project can have the same name as a Kubernetes namespace.
+  // Check the owner, because a Compose project can have the same name as a Kubernetes namespace.
   const isPod = Owner?.FrontEnd === "kubernetes" && Namespace !== "";
   return isPod && authorizer.allows("kubernetes_namespace", Namespace, "read");
 }
@@ -23,7 +26,7 @@ function canReadServiceUsage(
   return canReadWorkload(requester, id) || requester.authorizer.allows("service", name, "read");
 }
 
-/** Hides the node of a task from a token that may read neither the node nor the task itself. */
+/** Clears a task's `node` field unless the token may read that node or the task's workload. */
 function redactNode<T extends { readonly node: string }>(
   requester: AuthorizationContext,
   serviceId: string,

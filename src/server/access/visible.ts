@@ -77,8 +77,8 @@ export function filterReadableNode<
 }
 
 /**
- * Filters a node's services by ID, as Consul 1.8 does, and also by name, so that no unreadable
- * service is exposed.
+ * Returns only the node's services for which the token may read both the name and the ID. Consul
+ * 1.8 checks only the ID, which could expose an unreadable service.
  */
 export function filterNodeServices<
   T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },

@@ -7,7 +7,10 @@ const DEFAULT_VALIDITY_MS = 150_000;
 
 export type JwtPayload = Readonly<Record<string, unknown>>;
 
-/** The claims that binding rules can use, under the names from the method's mappings. */
+/**
+ * The JWT claims that are available to binding rules, renamed according to the auth method's claim
+ * mappings.
+ */
 export interface MappedClaims {
   readonly value: Readonly<Record<string, string>>;
   readonly list: Readonly<Record<string, readonly string[]>>;

@@ -11,7 +11,10 @@ import {
   type RawAuthMethodConfig,
 } from "./settings.ts";
 
-/** Only asymmetric algorithms: with HMAC, anyone who has the public key could sign a token. */
+/**
+ * Only asymmetric algorithms are supported. If HMAC were allowed, an attacker could forge tokens by
+ * using the public key as the HMAC secret.
+ */
 export const SUPPORTED_ALGORITHMS = [
   "RS256",
   "RS384",

@@ -24,7 +24,7 @@ export const convertConfigEntry: RecordConverter = (record, target) => {
   });
 };
 
-/** Removes the unset fields, which Consul's snapshots include and its API omits. */
+/** Removes zero-valued fields. Consul's snapshots include them, but its API responses do not. */
 function omitZeroValues(fields: JsonObject): JsonObject {
   const visit = (value: JsonValue): JsonValue => {
     if (isJsonArray(value)) return value.map(visit);

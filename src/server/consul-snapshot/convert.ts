@@ -117,9 +117,9 @@ export class ConsulStateConverter {
 }
 
 /**
- * Reports whether a record belongs to the default namespace and partition. Records from elsewhere
- * must be skipped, because they would overwrite rows of the default namespace, and their tokens
- * would gain access to that namespace.
+ * Reports whether a record belongs to the default namespace and partition. Kvorum has only the
+ * default namespace, so importing other records could overwrite its rows or give other namespaces'
+ * tokens access to it.
  */
 function isInDefaultNamespace(type: string, record: Fields): boolean {
   const parts =

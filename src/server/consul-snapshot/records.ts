@@ -51,8 +51,8 @@ export interface ConsulRecord {
 }
 
 /**
- * Splits Consul's `state.bin` into records, and yields those that each chunk completes. The first
- * record is the header. Throws `KvorumError` with code `corrupt`.
+ * Splits Consul's `state.bin` into records, and yields one batch of complete records per input
+ * chunk. The first record is the header. Throws `KvorumError` with code `corrupt`.
  */
 export async function* readConsulRecords(
   chunks: AsyncIterable<Uint8Array>,

@@ -91,7 +91,10 @@ const OBJECT_INDEXES = new Map([
  */
 const LOCAL_PEER_PREFIX = /^peer\.(~|internal):/;
 
-/** Converts the last modification index of a table or service, which blocking queries return. */
+/**
+ * Converts an index record. It holds the last-modified index of a table or service, which is used
+ * for blocking queries.
+ */
 export const convertIndex: RecordConverter = (record, { rows }) => {
   const name = record.text("Key").replace(LOCAL_PEER_PREFIX, "");
   const index = record.index("Value");

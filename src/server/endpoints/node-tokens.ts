@@ -35,8 +35,8 @@ export async function renewNodeToken(
       "not-found",
       `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`,
     );
-  // Delete the node's other tokens, which were issued but never received. The agent deletes its
-  // current token after storing the new one.
+  // Delete any other tokens of this node; they were issued, but the agent never received them. Keep
+  // the current token, which the agent deletes after it has stored the new one.
   const lost = context.state.acl
     .list("aclTokens")
     .value.filter(({ swarmNode, secretId }) => swarmNode === nodeId && secretId !== options.token);
@@ -77,8 +77,8 @@ export function readJoinVersion(
 }
 
 /**
- * Issues a token with only a node identity. That suffices because node write access permits
- * registering the node's tasks.
+ * Issues a token that has only a node identity. The agent needs no service permissions, because
+ * write access to a node allows registering that node's tasks.
  */
 async function issueNodeToken(
   context: ServerContext,

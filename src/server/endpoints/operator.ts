@@ -40,9 +40,9 @@ export async function removePeer(
 }
 
 /**
- * Adds the server at the address as a learner, which autopilot promotes later. Updates the address
- * of a known server. Rejects a server with a log from another cluster, because that log would be
- * overwritten.
+ * Adds the server at `address` as a learner, which autopilot promotes later. If the server is
+ * already a member, updates its address. Rejects a server that has another cluster's log, because
+ * joining would overwrite that log.
  */
 export async function addPeer(
   context: ServerContext,

@@ -128,8 +128,8 @@ export class PreparedQueryExecutor {
   }
 
   /**
-   * Returns the result of the first failover datacenter with instances, or else the last result.
-   * Unreachable datacenters count as failovers.
+   * Queries the failover datacenters in order until one returns instances. If none does, returns
+   * the last result. The failover count includes unreachable datacenters.
    */
   async #executeFailover(
     localResult: PreparedQueryResult,

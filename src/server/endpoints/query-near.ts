@@ -4,14 +4,14 @@ import { sortByNetworkDistance } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
- * How many of the nearest instances are searched for an instance that runs on the source node.
- * Matches Consul.
+ * An instance on the source node is moved to the front only if it is among this many nearest
+ * instances. Matches Consul.
  */
 const SOURCE_SEARCH_DEPTH = 10;
 
 /**
- * Orders query results. Shuffles them and, if there is a `near` node, sorts by distance with that
- * node first. `datacenter` is the local datacenter.
+ * Shuffles query results. If a `near` node is set, also sorts them by distance from that node and
+ * puts the node's own instance first. `datacenter` is the local datacenter.
  */
 export function orderQueryResults(
   instances: readonly InstanceWithChecks[],
@@ -38,8 +38,8 @@ export function orderQueryResults(
 }
 
 /**
- * Returns the node to sort by distance from, or an empty string. The request overrides the query's
- * setting.
+ * Returns the name of the node from which distances are measured, or an empty string if there is
+ * none. The request's `near` overrides the prepared query's.
  */
 function resolveNearNode(
   state: StateStore,

@@ -19,9 +19,9 @@ type QueryDefinition = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 const ERROR_PREFIX = "failed compiling template: ";
 
 /**
- * Renders a query template for a name. Expands `${name.full}`, `${name.prefix}`, `${name.suffix}`,
- * `${match(1)}`, `${agent.segment}` and their sums in every string field of the service. `$$` is a
- * literal `$`. Throws `internal` with Consul's messages.
+ * Renders a prepared query template for the requested name. In every string field of the service,
+ * expands `${name.full}`, `${name.prefix}`, `${name.suffix}`, `${match(1)}`, `${agent.segment}` and
+ * expressions that use `+`. `$$` is a literal `$`. Throws `internal` with Consul's messages.
  */
 export function renderQueryTemplate<T extends QueryDefinition>(query: T, name: string): T {
   const variables = buildVariables(query, name);
@@ -141,7 +141,7 @@ function checkFormat(input: string, path: string): void {
   try {
     parseField(input, path);
   } catch (error) {
-    // Unknown names are reported when the template is rendered.
+    // Ignore unknown variables and functions here. They are reported when the template is rendered.
     if (!(error instanceof TemplateEvaluationError)) throw error;
   }
 }

@@ -29,7 +29,7 @@ async function tryFetchStats(
     return await rpc.call(server, "Status.Server", {});
   } catch (error) {
     crashOnBug(error);
-    return undefined; // reported as unreachable
+    return undefined; // The caller reports the server as unreachable.
   }
 }
 

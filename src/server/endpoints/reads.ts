@@ -101,8 +101,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Kubernetes.Changes": readResourceChanges,
   "Swarm.Restricted": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
-    // Treat a swarm that is still being created as restricted, because new swarms start out
-    // restricted.
+    // If the cluster row does not exist yet, report administration as restricted, which is the
+    // default for a new cluster.
     return { index, value: cluster === undefined || cluster.restricted === true };
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinVersion(state, nodeId, watch),
@@ -136,7 +136,7 @@ function sortIfNear<T>(
     : { ...found, value: sortByNetworkDistance(state, near, found.value, getNodeName) };
 }
 
-/** Wraps all instances in a single page, which `select.ts` paginates. */
+/** Wraps all instances in one `InstancePage`. Pagination is applied later, in `select.ts`. */
 function allInstances({
   index,
   value,

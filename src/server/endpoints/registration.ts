@@ -88,7 +88,7 @@ function validateMeshSettings({
   proxy,
   connect,
 }: Unindexed<ServiceInstance>): string | undefined {
-  const settings = proxy as JsonObject | undefined; // decoded by `model/json`
+  const settings = proxy as JsonObject | undefined; // Already decoded as a JSON object.
   const native = (connect as JsonObject | undefined)?.["Native"] === true;
   return formatErrorList(
     getMeshServiceErrors(

@@ -50,8 +50,8 @@ export function readResourceChanges(
     return hasName && row?.id.startsWith(prefix) === true;
   });
   return {
-    // If the history no longer reaches back to the watcher's index, report a higher index so that
-    // the query returns immediately.
+    // If the changes since the watcher's index have been evicted, report a higher index so that the
+    // blocking query returns immediately.
     index: changes === undefined ? minIndex + 1 : index,
     value: { changes, index: Math.max(minIndex, state.lastIndex) },
   };

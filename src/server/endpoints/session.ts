@@ -56,8 +56,8 @@ export async function renewSession(
   const startedAt = context.platform.clock.now();
   do {
     await timers.waitForPendingDestroy(id);
-    // Confirm leadership last. A deposed leader must not grant a renewal that the new leader does
-    // not know about, possibly while the session's destruction is in flight.
+    // Confirm leadership last. Otherwise a deposed leader could acknowledge the renewal while the
+    // new leader is destroying the session.
     if (!context.raft.holdsLease()) await context.raft.readBarrier();
   } while (timers.isEnding(id));
   const session = context.state.sessions.get(id).value;

@@ -151,9 +151,9 @@ export class SnapshotEndpoint {
   }
 
   /**
-   * Returns the commit options that preserve cluster membership across a restore. Older servers can
-   * only replace the entire state, so this throws `unavailable` if that would invalidate node
-   * credentials.
+   * Returns the commit options that preserve cluster membership across a restore. Older servers
+   * cannot preserve it, so while any are present, this throws `unavailable` if the restore would
+   * invalidate node credentials.
    */
   #commitOptions(tokenId: string): { readonly keep?: { readonly tokenId: string } } {
     const { logVersions, state } = this.#context;

@@ -113,8 +113,8 @@ function includesKind(kinds: JournalRequest["kinds"], kind: JournalPayload["kind
 }
 
 /**
- * Returns the event in the form that a reader can handle, or `undefined` if there is none. A reader
- * that does not receive `scale` events sees scaling as a change of the service.
+ * Converts an event to a form that the reader supports, or returns `undefined` if the event must be
+ * omitted. For a reader that did not request `scale` events, converts them to `deployment` events.
  */
 function adaptToReader(
   what: JournalPayload,

@@ -10,9 +10,9 @@ const CHANGES: readonly KeyJournalPayload["change"][] = [
 ];
 
 /**
- * A ring buffer for key write events, bounded in length and bytes. It stores columns instead of
- * objects, because garbage collection of thousands of medium-lived objects would dominate the cost
- * (measured: 2.6 µs per write versus 0.5 µs).
+ * A ring buffer for KV write events, bounded in length and bytes. Each field is stored in its own
+ * array to avoid garbage-collecting one object per event. This reduced the measured cost per write
+ * from 2.6 µs to 0.5 µs.
  */
 export class KeyEventRingBuffer {
   readonly #length: number;

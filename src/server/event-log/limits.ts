@@ -8,7 +8,7 @@ export const MAX_BUFFER_EVENTS = 4_000;
  */
 export const MAX_BUFFER_BYTES = 16 * 1024 * 1024;
 /**
- * An event is merged with an occurrence that is at most this old. It exceeds the longest restart
- * backoff, so that a crash loop remains one event.
+ * Repeated events are merged if they occur within this window. The window is longer than the
+ * maximum restart backoff, so that a crash loop is reported as one event.
  */
 export const MERGE_WINDOW_MS = 15 * 60_000;

@@ -1,9 +1,9 @@
 import type { JournalPayload } from "../../model/index.ts";
 
 /**
- * Returns a key that an event shares with its repeats, or `undefined` for kinds whose occurrences
- * each matter, such as deployments. The key omits details that differ between repeats: the task
- * that replaced the failed one, its node, and free text.
+ * Returns the deduplication key of an event, or `undefined` if events of its kind, such as
+ * deployments, are never merged. The key excludes details that vary between repeats, such as a
+ * task's ID, its node and the message.
  */
 export function getRepeatKey(what: JournalPayload): string | undefined {
   return listIdentifyingFields(what)?.join("\0");

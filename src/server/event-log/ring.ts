@@ -4,8 +4,9 @@ import { MERGE_WINDOW_MS } from "./limits.ts";
 import { getRepeatKey } from "./repeats.ts";
 
 /**
- * A queue, bounded in both length and bytes, that drops its oldest events for newer ones. A repeat
- * replaces its earlier occurrence and moves to the end, so that followers receive it.
+ * An event queue that is bounded in length and bytes, and evicts its oldest events first. A
+ * repeated event replaces its earlier occurrence and moves to the end, so that clients tailing the
+ * journal receive it.
  */
 export class JournalEventBuffer {
   readonly #maxLength: number;

@@ -12,8 +12,8 @@ export function findJoiningServers({ members, raft }: ServerContext): readonly M
 }
 
 /**
- * Adds a server as a learner, which autopilot promotes later. First removes a dead server with the
- * same name. A server that is unreachable or has a foreign log is skipped until the next round.
+ * Adds a server as a learner, which autopilot promotes later. Any dead server with the same name is
+ * removed first. Skips the server for this round if it is unreachable or has another cluster's log.
  * `loggedErrors` suppresses repeated warnings.
  */
 export async function admitServer(
@@ -56,9 +56,8 @@ export async function admitServer(
 }
 
 /**
- * Rejects a server that was removed from the swarm. If the server never learned of its removal, it
- * is still in the gossip pool with a valid log and key, and would rejoin automatically without this
- * check.
+ * Rejects a server that was removed from the swarm. A server that missed its own removal still has
+ * a valid log and gossip key, and would otherwise rejoin automatically.
  */
 function rejectRemovedServer({ state }: ServerContext, id: string): void {
   if (state.swarm.view().cluster?.removedAgents?.[id] !== undefined)

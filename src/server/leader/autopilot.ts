@@ -212,8 +212,8 @@ export class Autopilot {
   }
 
   /**
-   * Removes servers that cannot leave the Raft configuration by themselves, because their node was
-   * removed or because they were demoted while down.
+   * Removes a server from the Raft configuration if its swarm node was deleted, or was demoted
+   * while down. Such a server cannot remove itself.
    */
   async #removeDemoted(): Promise<void> {
     const { raft, state, settings, logger } = this.#context;
@@ -239,8 +239,8 @@ export class Autopilot {
   }
 
   /**
-   * Returns the servers that have recently responded to this leader. After a partition heals, Raft
-   * notices before gossip does.
+   * Returns the servers that have recently responded to this leader. Uses Raft's last contact
+   * times, because Raft detects a healed partition sooner than gossip.
    */
   #reachableServers(): ReadonlySet<NodeId> {
     const { raft, settings } = this.#context;

@@ -29,10 +29,7 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
   });
 }
 
-/**
- * Wraps a leader task that writes commands of log version `since`, so that it starts only once the
- * cluster supports that version.
- */
+/** Wraps a leader task so that it starts only after the cluster supports log version `since`. */
 export function requireVersion(
   context: ServerContext,
   since: number,

@@ -154,7 +154,11 @@ export class MemberReconciler {
     this.#context.metrics.reconcile.observe(clock.now() - startedAt);
   }
 
-  /** Returns the agents that may still gossip but can no longer maintain their catalog entries. */
+  /**
+   * Returns the agents that were removed from the swarm, if agents authenticate with swarm
+   * certificates. These agents may still be in the gossip pool, but servers reject their catalog
+   * updates.
+   */
   #removedAgents(): Readonly<Record<string, number>> | undefined {
     const { settings, state } = this.#context;
     return settings.usesSwarmCertificates === true
@@ -343,8 +347,8 @@ export class MemberReconciler {
   }
 
   /**
-   * Builds a member's registration as Consul 1.8.7 does. Other node details come from the member's
-   * own agent; a plain Serf agent provides none.
+   * Builds a member's catalog registration as Consul 1.8.7 does. The member's own agent registers
+   * the remaining node details later, unless it is a plain Serf agent.
    */
   #buildRegistration(member: Member, before: CatalogNode | undefined): Registration {
     const { host, port } = parseAddress(member.address);

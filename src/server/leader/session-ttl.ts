@@ -8,10 +8,9 @@ import { propose, type ServerContext } from "../context.ts";
 import { INVALIDATE_RETRY_MS, MAX_INVALIDATE_ATTEMPTS, SESSION_TTL_MULTIPLIER } from "../limits.ts";
 
 /**
- * Destroys sessions whose TTL has expired. Timers run only on the leader. A new leader restarts
- * them all, so a failover can extend a session but never shorten it. As in Consul, a session
- * expires after one to two TTLs. If the leader's event loop stalls, timers are extended by the
- * stall, because clients could not renew during it.
+ * Destroys sessions whose TTL has expired. As in Consul, a session expires after one to two TTLs.
+ * The timers run only on the leader and are reset after an election, so a failover never shortens a
+ * session. If the leader's event loop stalls, the timers are extended by the duration of the stall.
  */
 export class SessionTimers {
   readonly #context: ServerContext;

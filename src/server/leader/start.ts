@@ -49,7 +49,7 @@ export function startLeaderTasks(
       case "happened":
         return; // handled by the journal
       case "restored":
-        return; // All tasks restart; see below.
+        return; // A restore restarts all leader tasks; see below.
       default:
         return unreachable(event);
     }

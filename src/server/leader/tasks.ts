@@ -124,8 +124,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
   }
 
   /**
-   * Stops the current term's tasks. Tasks that are still starting are stopped when their startup
-   * finishes. Startup in turn waits for the previous term's tasks to stop.
+   * Stops the current term's tasks. A task that is still starting is stopped once it has started,
+   * which happens only after the previous term's tasks have stopped.
    */
   #end(): void {
     const scope = this.#term;

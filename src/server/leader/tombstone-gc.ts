@@ -16,7 +16,9 @@ interface Bin {
  */
 export class TombstoneGc {
   readonly #context: ServerContext;
-  /** Keyed by expiry interval, so that at most one command is written per interval. */
+  /**
+   * Pending tombstones, bucketed by expiry time so that each bucket needs only one reap command.
+   */
   readonly #bins = new Map<number, Bin>();
   #running = false;
 

@@ -16,8 +16,8 @@ import { FieldChecker } from "./validation/checker.ts";
 type ServiceSpec = Service["spec"];
 
 /**
- * The number of addresses at the start of the range that are reserved for services that request
- * them explicitly.
+ * Number of reserved addresses at the start of the cluster IP range. They are assigned only to
+ * services that request them explicitly.
  */
 const RESERVED_ADDRESSES = 256;
 const IP_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];

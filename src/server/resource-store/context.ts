@@ -22,7 +22,8 @@ export interface ResourceStoreContext {
 }
 
 /**
- * The planned outcome of a request. If `changes` is empty, the object keeps the version in `seen`.
+ * The changes to commit for a request. If `changes` is empty, nothing is written and the object's
+ * `resourceVersion` remains `seen`.
  */
 export interface WritePlan {
   readonly kind: "stored" | "deleted";

@@ -127,8 +127,8 @@ function getFinalizers(
 }
 
 /**
- * Returns the change that charges an eviction to the pod's disruption budget. Throws a 429 error if
- * the budget allows no eviction.
+ * Returns the change that decrements the pod's disruption budget for an eviction. Throws a 429
+ * error if the budget is exhausted.
  */
 function spendBudget({ resources }: SwarmView, pod: Pod): readonly SwarmChange[] {
   if (pod.status?.phase !== "Running" || pod.metadata.deletionTimestamp !== undefined) return [];

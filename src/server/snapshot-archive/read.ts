@@ -104,8 +104,7 @@ async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
     return gunzip;
   } catch (error) {
     if (error instanceof KvorumError && error.code === "config") throw error;
-    // Go reads the whole gzip header before validating it, so report truncated input as an EOF
-    // error, as Go does.
+    // Report input that is shorter than a gzip header as an EOF error, to match Go's error message.
     const reason =
       inputBytes === 0
         ? "EOF"

@@ -9,7 +9,8 @@ export interface RaiseVersionCommand {
 export const versionRaiseSchema = record<RaiseVersionCommand>({ version: count });
 
 /**
- * The first log version that is recorded in the log. Earlier versions are inferred from the data.
+ * The first cluster version that is recorded explicitly, with `version.raise`. Earlier versions are
+ * inferred from the stored data.
  */
 export const FIRST_RECORDED_VERSION = 2;
 

@@ -32,8 +32,8 @@ const FEATURES: Partial<Record<CommandType, string>> = {
   "swarm.report": "the orchestrator",
 };
 /**
- * Caches each command that was decoded to verify a new log entry. The command stays cached until
- * this server applies the entry.
+ * Caches the commands that were decoded to verify new log entries, so that applying an entry does
+ * not decode it again.
  */
 const DECODED_CACHE = new WeakMap<Uint8Array, Command | undefined>();
 /** Maps command numbers to command types. */

@@ -16,8 +16,8 @@ export type MixedClusterPolicy = "keep" | "omit" | "reject";
 export type FieldVersion = readonly [since: number, policy: MixedClusterPolicy];
 
 /**
- * Declares the same fields under several parent paths, with the `reject` policy so that older
- * servers never ignore them.
+ * Declares each field under each parent path. Uses the `reject` policy, so a write that sets one of
+ * these fields fails while the cluster has older servers.
  */
 function declareRequired(
   since: number,

@@ -19,8 +19,8 @@ export const REMOVALS_AFTER_EVICTION = 12_288;
 /** Maximum characters of check output in a status change event. */
 export const MAX_EVENT_OUTPUT_LENGTH = 300;
 /**
- * Task changes retained per node, 16 bytes each. A node that misses more receives its full task
- * list.
+ * Maximum number of task changes retained per node, at 16 bytes each. A node that falls further
+ * behind receives its full task list.
  */
 export const MAX_ASSIGNMENT_HISTORY = 128;
 /**
@@ -34,8 +34,8 @@ export const ASSIGNMENT_LOAD_THRESHOLD = 1_200;
 export const ASSIGNMENT_PAUSE_PER_NODE_MS = 2;
 export const MAX_ASSIGNMENT_PAUSE_MS = 5_000;
 /**
- * Changes to Kubernetes objects that are retained for watches, by count and by the estimated size
- * of the replaced rows. A watcher that falls further behind has to list again.
+ * Maximum number and total size of the Kubernetes object changes that are retained for watches. A
+ * watcher that falls further behind must relist.
  */
 export const MAX_RESOURCE_HISTORY = 4_096;
 export const MAX_RESOURCE_HISTORY_BYTES = 32 * 1024 * 1024;

@@ -3,7 +3,10 @@ export { TOPIC } from "./topics.ts";
 import type { Tables } from "./tables/tables.ts";
 import type { WatchHub, WatchSet } from "./watch.ts";
 
-/** What table readers need: the current tables, which a restore replaces, and the watch hub. */
+/**
+ * The dependencies of table readers: the current tables and the watch hub. A restore replaces the
+ * tables.
+ */
 export interface ReadSource {
   readonly tables: Tables;
   readonly hub: WatchHub;

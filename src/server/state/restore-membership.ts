@@ -68,9 +68,8 @@ function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
 }
 
 /**
- * Replaces the backup's nodes with the current nodes. Each node gets the labels and availability
- * that it had in the backup. A node that is not in the backup inherits them from the backup's node
- * with the same name.
+ * Replaces the backup's nodes with the current nodes, but restores their labels and availability
+ * from the backup. Nodes are matched by ID, or by name if the ID is not in the backup.
  */
 function keepNodes(transfer: MembershipTransfer): void {
   const { current, restored, index } = transfer;

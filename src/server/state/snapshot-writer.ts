@@ -18,7 +18,7 @@ export class ChunkWriter {
   #size = 0;
   #records = 0;
 
-  /** Bytes not yet taken. */
+  /** Number of buffered bytes that the caller has not yet retrieved. */
   get size(): number {
     return this.#size;
   }

@@ -33,7 +33,7 @@ interface Header {
   readonly format: number;
   /** Index of the last command in the snapshot. */
   readonly index: number;
-  /** Offset of state indexes from Raft indexes; see `StateStore`. */
+  /** The offset that is added to Raft indexes to obtain state indexes. See `StateStore`. */
   readonly ahead: number;
 }
 interface Staged {
@@ -140,7 +140,10 @@ export class SnapshotLoader {
   }
 }
 
-/** Returns the cluster version that a snapshot format records, or 0 if it records none. */
+/**
+ * Returns the cluster version that a snapshot format number implies, or 0 if the format predates
+ * cluster versions.
+ */
 export function recordedVersion(format: number): number {
   return format >= FIRST_RECORDED_VERSION ? format : 0;
 }

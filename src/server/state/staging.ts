@@ -5,8 +5,8 @@ import { RecordReader } from "./snapshot-format.ts";
 import { Tables } from "./tables/tables.ts";
 
 /**
- * The new state of a restore in progress. It is built chunk by chunk alongside the live state, so
- * that the final swap is instant.
+ * The state that an in-progress restore is building. It is assembled chunk by chunk, separately
+ * from the live state, so that the final swap is instant.
  */
 export class StagedRestore {
   readonly id: string;

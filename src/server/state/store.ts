@@ -75,8 +75,8 @@ export class StateStore implements ReadSource {
   #lastIndex = 0;
   #catalogIndex = 0;
   /**
-   * Offset of state indexes from Raft indexes. It keeps indexes monotonic after restoring a
-   * snapshot that is ahead of this log.
+   * The offset that is added to Raft indexes to obtain state indexes. It keeps state indexes
+   * monotonic after restoring a snapshot whose index is higher than the Raft log's.
    */
   #indexOffset = 0;
   #staging: StagedRestore | undefined;
@@ -101,7 +101,7 @@ export class StateStore implements ReadSource {
     return this.#generation;
   }
 
-  /** The log version that every server of the cluster is known to read. */
+  /** The highest log version that every server in the cluster is known to support. */
   get clusterVersion(): number {
     return this.#recordedVersion > 0 ? this.#recordedVersion : getRequiredLogVersion(this.#tables);
   }

@@ -28,11 +28,14 @@ export const TOPIC = {
   autopilot: "autopilot",
   /** An object table. */
   objects: (table: string): string => `table ${table}`,
-  /** The most recent creation of a legacy-type management token, normally by ACL bootstrap. */
+  /**
+   * Notified when a management token of the legacy type is created, which normally happens during
+   * ACL bootstrap.
+   */
   aclBootstrap: "bootstrap of access control",
   /**
-   * The topic for a swarm node's assignments. It is built with `join`, which produces a flat string
-   * in V8, because the topic is a tree key that is looked up for every task.
+   * The topic for a swarm node's assignments. Uses `join` because it produces a flat V8 string,
+   * which speeds up the tree lookup that is done for every task.
    */
   assignments: (nodeId: string): string => ["assignments of ", nodeId].join(""),
   /** Networks that standalone containers can attach to. */

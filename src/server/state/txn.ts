@@ -56,7 +56,8 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
   const errors: TxnError[] = [];
   ops.forEach((op, opIndex) => {
     try {
-      // Spreading a large tree into push() would overflow the stack.
+      // Push one result at a time. A `get-tree` can return so many that spreading them would
+      // overflow the stack.
       for (const result of runOp(tx, op, removedAt)) results.push(result);
     } catch (error) {
       if (!(error instanceof CommandRejectedError)) throw error;

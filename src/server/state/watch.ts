@@ -151,9 +151,9 @@ export class WatchSet {
   }
 
   /**
-   * Calls `wake` once, from the store's `applied`, when a watched item changes or the state is
-   * replaced. Must be called in the same tick as the reads. Disposing the result cancels the wait,
-   * and is safe after it has fired.
+   * Calls `wake` once, when a watched item changes or the state is replaced. This method must be
+   * called in the same tick as the reads. Disposing the result cancels the wait, and is safe even
+   * after `wake` has run.
    */
   wait(wake: () => void): Disposable {
     const hub = this.#hub;

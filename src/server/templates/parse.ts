@@ -215,8 +215,8 @@ class Parser {
   }
 
   /**
-   * Consumes `char` if it is the next character. If it is not, moves the position back to the
-   * offset in the `otherwise` parameter, if that is provided.
+   * Consumes `char` if it is the next non-space character. If there is no match and `otherwise` is
+   * set, rewinds to that offset.
    */
   #take(char: string, otherwise?: number): boolean {
     this.#skipSpace();

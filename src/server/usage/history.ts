@@ -14,7 +14,7 @@ import { findService, getCapacity, isRunning, mapNodeMetrics } from "./latest.ts
 import { MAX_CHARTED_TASKS } from "./limits.ts";
 import type { UsageStore } from "./store.ts";
 
-/** Values on a grid, with NaN for gaps. */
+/** Each metric's values at evenly spaced timestamps. Missing values are NaN. */
 type RawColumns = Readonly<Record<TaskMetric, number[]>>;
 
 interface ServiceTask {
@@ -73,7 +73,10 @@ export function readServiceHistory(
   };
 }
 
-/** Lists the tasks with samples in the window: running ones by slot, then the latest to end. */
+/**
+ * Lists the tasks that have samples in the time window. Running tasks come first, ordered by slot,
+ * followed by ended tasks, most recent first.
+ */
 function listServiceTasks(store: UsageStore, serviceId: string, grid: TimeGrid): ServiceTask[] {
   const rows = store.options.view().tasksOfService(serviceId).filter(isRunning);
   const slots = new Map(rows.map(({ id, slot }) => [id, slot]));
@@ -100,15 +103,18 @@ function readTask(store: UsageStore, task: ServiceTask, grid: TimeGrid): RawColu
 }
 
 /**
- * Extends a recent sample to the end of the grid. Nodes report at different moments, so a sum would
- * otherwise dip at its newest point.
+ * Repeats the latest sample up to the end of the time window. Otherwise a service's total would dip
+ * at its newest point, because not all nodes have reported yet.
  */
 function holdLatest(values: number[], grid: TimeGrid, at: number, value: number | undefined): void {
   const nextRow = Math.floor(at / grid.stepMs) + 1 - grid.first;
   if (value !== undefined) values.fill(value, Math.max(0, nextRow));
 }
 
-/** Adds each value, or `weight` in its place, to `sums`. A sum stays a gap until it has a term. */
+/**
+ * Adds `values` to `sums` element by element, skipping NaN values. If `weight` is set, it is added
+ * in place of each value. An element of `sums` stays NaN until something is added to it.
+ */
 function addColumn(sums: number[], values: readonly number[], weight?: number): void {
   for (let row = 0; row < values.length; row++) {
     const value = values[row] ?? Number.NaN;

@@ -1,5 +1,8 @@
 /** Maximum number of tasks with their own columns in a service's history. */
 export const MAX_CHARTED_TASKS = 50;
 
-/** The ended tasks whose history the leader retains, divided evenly among nodes. About 30 MB. */
+/**
+ * Maximum number of ended tasks whose history the leader retains, which takes about 30 MB. The
+ * limit is divided evenly among the nodes.
+ */
 export const MAX_ENDED_TASKS = 10_000;

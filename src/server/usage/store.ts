@@ -48,7 +48,10 @@ export class UsageStore implements TaskUsageSource {
     return indexByName(this.options.members()).get(name);
   }
 
-  /** Records a sample. Ignores agents that are not members, and tasks of other nodes. */
+  /**
+   * Records a sample. Ignores the sample if the agent is not a cluster member, and ignores tasks
+   * that belong to other nodes.
+   */
   record({ agentId, node, sample }: Omit<MethodRequest<"Usage.Report">, "options">): {
     readonly needsHistory: boolean;
   } {
@@ -73,7 +76,8 @@ export class UsageStore implements TaskUsageSource {
     if (log === undefined || this.findMember(node)?.id !== agentId) return;
     const now = this.options.clock.now();
     const view = this.options.view();
-    // The row of an ended task may have been deleted.
+    // Accept unknown tasks, because a task that has ended may already have been deleted from the
+    // store.
     const tasks = backfill.tasks.filter(({ id }) => {
       const task = view.tasks.get(id);
       return task === undefined || getAgentName(view, task) === node;
@@ -102,7 +106,10 @@ export class UsageStore implements TaskUsageSource {
     return task && this.getTaskSample(getAgentName(view, task), taskId);
   }
 
-  /** Returns a task's sample if it is part of its node's latest report, and that is recent. */
+  /**
+   * Returns a task's sample from its node's latest report. Returns `undefined` if that report is
+   * stale or does not include the task.
+   */
   getTaskSample(node: string, taskId: string): TaskUsageSample | undefined {
     const log = this.#logs.get(node);
     const task = log?.tasks.get(taskId);

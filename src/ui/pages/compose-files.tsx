@@ -2,7 +2,10 @@ import { useState } from "preact/hooks";
 import { ErrorMessage } from "../components.tsx";
 import { formatBytes, t } from "../text.ts";
 
-/** Maximum total size of the files. In base64 they must fit into the agent's 2 MiB request limit. */
+/**
+ * Maximum total size of the uploaded files. After base64 encoding, they must fit within the agent's
+ * 2 MiB request limit.
+ */
 const MAX_TOTAL_BYTES = 1_000_000;
 
 export interface AddedFile {
@@ -74,7 +77,10 @@ interface AddedFilesProps {
   readonly onChange: (files: readonly AddedFile[]) => void;
 }
 
-/** The files that accompany a Compose file. A browser reveals only names, so paths are editable. */
+/**
+ * Lists the additional files that are uploaded with a Compose file. The user can edit each file's
+ * path, because browsers provide only the file name.
+ */
 export function AddedFiles({ files, onChange }: AddedFilesProps) {
   const [error, setError] = useState("");
   const add = async (chosen: readonly File[]): Promise<void> => {

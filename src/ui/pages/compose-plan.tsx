@@ -57,7 +57,10 @@ interface DiagnosticListProps {
   readonly onSelectLine: (line: number) => void;
 }
 
-/** Lists the errors or the warnings. Those in the pasted file quote their line and lead to it. */
+/**
+ * Lists the diagnostics of one severity. A diagnostic in the pasted file quotes the affected line
+ * and links to it.
+ */
 export function DiagnosticList({
   severity,
   diagnostics,

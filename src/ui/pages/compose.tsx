@@ -21,7 +21,10 @@ interface Result extends ComposeResponse {
   readonly form: Form;
 }
 
-/** Requests a plan, or deploys the plan with the given ID. Rejects unless the agent has a result. */
+/**
+ * Requests a plan, or deploys the plan with the given ID. An invalid project or an outdated plan is
+ * returned as a result. Other errors cause a rejection.
+ */
 async function submit(form: Form, plan?: string): Promise<Result> {
   const files = Object.fromEntries(form.files.map(({ path, base64 }) => [path, base64]));
   const path = `v1/workload/compose/${plan === undefined ? "plan" : "deploy"}`;
@@ -53,7 +56,8 @@ export function ComposePage() {
       setResult(await submit(form, plan).finally(() => setBusy(false)));
       return undefined;
     });
-  // Errors stay visible while the user corrects them, but a plan applies only to its own input.
+  // Keep errors visible while the user edits the form. Hide a plan as soon as the form changes,
+  // because the plan no longer matches.
   const shown = result?.state === "invalid" || result?.form === form ? result : undefined;
   return (
     <>

@@ -107,7 +107,10 @@ function TimeLine({ journal: { events, state, error } }: { readonly journal: Jou
   );
 }
 
-/** The latest of `times` occurrences of an event, the first of which was at `since`. */
+/**
+ * A repeated event. `event` is the latest occurrence, `times` is the count, and `since` is the time
+ * of the first occurrence.
+ */
 interface Repeats {
   readonly event: JournalEvent;
   readonly times: number;

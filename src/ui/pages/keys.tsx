@@ -21,7 +21,8 @@ interface KeyRow {
  * long as it contains keys.
  */
 export function KeysPage({ path }: { readonly path: string }) {
-  // Consul's UI has its form for a new key at `FOLDER/create`, and accepts a folder without a slash.
+  // Accept the URLs of Consul's UI, in which a folder may be followed by `/create` or lack the
+  // trailing slash.
   const folder = path.replace(/(^|\/)create$/, "$1").replace(/[^/]$/, "$&/");
   const [filter] = useQueryParam("filter");
   return (

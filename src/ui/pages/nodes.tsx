@@ -69,7 +69,10 @@ export function NodesPage() {
   );
 }
 
-/** Returns the status of one service's checks, or of the node's own checks for an empty ID. */
+/**
+ * Returns the worst status of a service's checks. If `serviceId` is empty, uses the node's own
+ * checks.
+ */
 function getStatusOf({ Checks }: CatalogNode, serviceId: string): HealthStatus {
   return getWorstStatus((Checks ?? []).filter(({ ServiceID }) => ServiceID === serviceId));
 }

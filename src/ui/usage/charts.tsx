@@ -56,7 +56,8 @@ function Chart({
         container.current === null
           ? undefined
           : createPlot(container.current, buildPlotOptions(metric, setPointed)),
-      // An upgrade of the agent replaces the file. The caption still shows the values.
+      // Ignore a failure to load the chart code, which can happen after an agent upgrade replaces
+      // the file. The caption still shows the values.
       () => undefined,
     );
     void created.then(setPlot);

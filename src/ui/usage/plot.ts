@@ -19,7 +19,10 @@ export interface Plot {
 const HEIGHT = 180;
 const FONT = "12px system-ui, sans-serif";
 const MEBIBYTE = 1024 * 1024;
-/** Axis steps that are round in binary units. */
+/**
+ * Tick intervals for the memory axis. They are powers of two, so that the labels are round numbers
+ * in binary units.
+ */
 const BYTE_STEPS = Array.from({ length: 32 }, (_, power) => 2 ** (power + 18));
 const CORE_STEPS = [0.001, 0.01, 0.1, 1, 10, 100, 1_000].flatMap((unit) => [
   unit,
@@ -96,7 +99,10 @@ function buildOptions(
   };
 }
 
-/** Returns the indexes of samples between two gaps, which a line cannot show. */
+/**
+ * Returns the indexes of samples that have a gap on both sides. A line cannot show such samples, so
+ * they are drawn as points.
+ */
 function listIsolatedSamples({ data }: UPlot): number[] {
   const values = Array.from(data[1] ?? []);
   const hasSample = (index: number): boolean => typeof values[index] === "number";

@@ -233,7 +233,10 @@ function pickFields(json: unknown, fields: readonly string[] | undefined): unkno
   return isObject(json) ? pick(json) : json;
 }
 
-/** Replaces values with the names of their types, and merges the items of each list into one. */
+/**
+ * Returns the structure of a JSON value. Each scalar is replaced with its type name, and the items
+ * of a list are merged into a single item.
+ */
 function describeShape(value: unknown, step: Step): unknown {
   if (Array.isArray(value))
     return value.length === 0

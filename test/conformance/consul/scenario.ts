@@ -74,7 +74,10 @@ interface ComparisonFields {
    * from one that timed out.
    */
   readonly time?: readonly [number, number];
-  /** Keeps only the list items that contain the scenario's prefix, or this text. */
+  /**
+   * Filters a list response. If true, keeps only the items that contain the scenario's prefix. If a
+   * string, keeps only the items that contain that string.
+   */
   readonly mine?: boolean | string;
   /**
    * These lists name the JSON fields to keep, the fields to omit, and the fields to compare only by
@@ -94,8 +97,9 @@ interface ComparisonFields {
   /** JSON fields that hold Raft indexes, besides CreateIndex and ModifyIndex. */
   readonly idxKeys?: readonly string[];
   /**
-   * Compares only the keys and value types of the response. Fields listed in `open` are not
-   * inspected, except that their length is compared if `count` is set.
+   * If true, only the keys and value types of the response are compared. The contents of the fields
+   * listed in `open` are ignored. If `count` is set, the lengths of those fields are still
+   * compared.
    */
   readonly shape?: boolean;
   readonly open?: readonly string[];

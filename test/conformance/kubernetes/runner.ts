@@ -26,7 +26,10 @@ interface Shell {
 
 const TOOLS = ["kubectl", "helm"];
 const STEP_TIMEOUT_MS = 120_000;
-/** After one step times out, the remaining steps of the scenario are likely to time out too. */
+/**
+ * A shorter timeout for the steps that follow a timed-out step, because they are likely to time out
+ * too.
+ */
 const TIMEOUT_AFTER_TIMEOUT_MS = 10_000;
 const SETUP: Step = {
   line: 0,

@@ -29,7 +29,10 @@ const STEP_KINDS: Readonly<Record<string, Step["kind"]>> = {
   ">": "prepares",
 };
 
-/** The directory of a scenario. Those in `kvorum` do not pass on Kubernetes. */
+/**
+ * The directory that contains a scenario. Scenarios in the `kvorum` directory are specific to
+ * Kvorum and fail on upstream Kubernetes.
+ */
 type ScenarioGroup = "scenarios" | "kvorum";
 
 export function listScenarioNames(group: ScenarioGroup = "scenarios"): readonly string[] {

@@ -53,7 +53,10 @@ interface Recording {
 
 interface KnownDifference {
   readonly reason: string;
-  /** Step numbers, counted from 1, by `SUITE/AREA/NAME`. */
+  /**
+   * Maps each scenario ID (`SUITE/AREA/NAME`) to the 1-based numbers of the steps that differ from
+   * the recording.
+   */
   readonly steps: Readonly<Record<string, readonly number[]>>;
   /** True if the steps depend on timing and therefore sometimes match the recording. */
   readonly intermittent?: boolean;

@@ -8,9 +8,9 @@ const MARKER = /\uE000([\w/]+)=([^\uE001]*)\uE001/g;
 const SYMBOL = /<((?:idx|uuid|hash|id|hex|digest|secret|key|addr|ver)(?:\/12)?):(\d+|old)>/g;
 
 /**
- * Wraps a value that varies between runs in a marker. Most kinds are compared for equality, and
- * `KIND/12` is the 12-character form of `KIND`. Two kinds are compared by order: `idx` is a Raft
- * index, and `ver` is the `OBJECT:VERSION` of a Swarm object.
+ * Wraps a run-specific value in a marker of the given kind. Markers of kind `idx` (a Raft index)
+ * and `ver` (a Swarm object's `OBJECT:VERSION`) are compared by relative order, and all other kinds
+ * by equality. `KIND/12` denotes a value shortened to 12 characters.
  */
 export function mark(kind: string, value: string | number): string {
   return `\uE000${kind}=${value}\uE001`;

@@ -151,7 +151,10 @@ class StepRunner {
     }
   }
 
-  /** Expands placeholders in JSON. A string that is a single saved number becomes a number. */
+  /**
+   * Expands placeholders in JSON. If a string consists of one placeholder whose value is a number,
+   * the result is a JSON number.
+   */
   async #expandJson(value: unknown, host: Host): Promise<unknown> {
     if (Array.isArray(value)) return Promise.all(value.map((item) => this.#expandJson(item, host)));
     if (isObject(value)) {

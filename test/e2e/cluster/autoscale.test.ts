@@ -1,4 +1,5 @@
-// Scales processes that use real CPU time, in a namespace without a route out.
+// Tests autoscaling with processes that use real CPU time. The tests run in an isolated network
+// namespace.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
@@ -47,14 +48,14 @@ inNamespace("autoscales under real load", { file: import.meta.url, tools: [KUBEC
       writeFileSync(path, text, { mode: 0o600 });
       return path;
     };
-    /** Returns a command that uses all the CPU time that it can get while the file exists. */
+    /** Returns a command that runs a busy loop for as long as the file exists. */
     const spinWhile = (file: string): readonly string[] => [
       "sh",
       "-c",
       `while [ -e ${file} ]; do :; done; exec sleep 1000`,
     ];
 
-    it("grows and shrinks a Compose service, whose count survives a redeploy", async () => {
+    it("scales a Compose service up and down, and keeps its replica count across a redeploy", async () => {
       const load = writeFile("compose-load", "");
       const labels = {
         "kvorum.autoscale.max": "2",
@@ -72,7 +73,7 @@ inNamespace("autoscales under real load", { file: import.meta.url, tools: [KUBEC
       await waitForOutput(/1 of 1 replica runs\n.*\n +Scaled from 2 to 1/, why);
     });
 
-    it("grows and shrinks a Deployment after kubectl autoscale", async () => {
+    it("scales a Deployment up and down after kubectl autoscale", async () => {
       const env = { HOME: directory, KUBECONFIG: writeFile("kubeconfig", await run("kubeconfig")) };
       const kubectl = async (line: string, ...more: readonly string[]): Promise<string> => {
         const args = [...line.split(" "), ...more];

@@ -174,8 +174,8 @@ describe("a client agent", { timeout: 400_000 }, () => {
       "the client rejoins automatically",
       async () => (await getSerfHealth(first)).get("c1") === "passing",
     );
-    // The client rejoins the gossip pool before startup completes, so wait before sending the
-    // signal.
+    // Wait for startup to complete before sending the signal, because the client rejoins the gossip
+    // pool before it installs its signal handlers.
     await until("the client has installed its signal handlers", () => starts() > before);
     assert.equal(await client.stop(), 0);
     await until("the client is deregistered", async () => !(await getSerfHealth(first)).has("c1"));

@@ -29,7 +29,7 @@ describe("the events of a service", { timeout: 180_000 }, () => {
   const list = async (query: string): Promise<readonly EventJson[]> =>
     (await request(query)).json() as Promise<readonly EventJson[]>;
 
-  it("merge a crash loop into one event, which a follower receives again with each repeat", async () => {
+  it("merge a crash loop into one event, and stream an update for each repeated crash", async () => {
     const stream = await request("follow&kind=task&service=loop");
     await service("create -d --name loop --restart-delay 300ms process false");
     let text = "";

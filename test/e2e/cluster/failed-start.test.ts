@@ -139,8 +139,8 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     });
     await server.stop();
     cpSync(server.dataDir, original, { recursive: true });
-    // A successful start in the tests below would rotate the key and change the node ID, so
-    // unwanted writes would be visible.
+    // Add a new key, so that any unwanted write is detectable. A start that got far enough would
+    // rotate the key and change the node ID.
     writeFileSync(
       keyFile,
       `${randomBytes(32).toString("base64")}\n${readFileSync(keyFile, "utf8")}`,

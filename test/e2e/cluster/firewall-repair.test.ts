@@ -254,7 +254,7 @@ inNamespace(
         assert.doesNotMatch(rules(), /KVORUM-(PORT|PUBLISH|FORWARD)/);
       });
 
-      it("does not restrict task ports while the leader runs a version that does not send the node list", async () => {
+      it("does not restrict task ports if an older leader sends no node list", async () => {
         nodes = undefined;
         await until("the rules are gone", () => !rules().includes("KVORUM"));
       });

@@ -15,7 +15,10 @@ import { until } from "../../support/until.ts";
 const KUBECTL = findCurrentProgram("kubectl");
 const MANAGEMENT_TOKEN = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
 const REPLICAS = 2;
-/** Exits after this test does, because a process task outlives its agent. */
+/**
+ * A web server script that exits when the test process exits. It must stop itself, because a
+ * process task keeps running after its agent stops.
+ */
 const SERVER = `const { COLOR, PORT } = process.env;
 setInterval(() => process.kill(${process.pid}, 0), 500);
 require("node:http").createServer((_, response) => response.end(COLOR))
@@ -154,7 +157,8 @@ describe("a Deployment of processes on three servers with ACLs", { timeout: 600_
   defineTest("refuses streams to a token for another namespace", async () => {
     const pod = await kubectl("shop", "get pods -o jsonpath={.items[0].metadata.name}");
     await kubectl("blog", "get pods --namespace=blog");
-    // Request the subresources directly, because kubectl's commands first read the pod.
+    // Request the subresources directly. Commands such as `kubectl logs` read the pod first, so
+    // they would be denied before reaching the subresource.
     for (const stream of ["log", "exec?command=true&stdout=true", "attach", "portforward"])
       await assert.rejects(
         kubectl("blog", `get --raw /api/v1/namespaces/shop/pods/${pod}/${stream}`),

@@ -145,7 +145,7 @@ describe("settings of current Consul", () => {
 });
 
 describe("scheduled backups", () => {
-  it("continue under a new leader, and restore with the key file", async (t) => {
+  it("continue after a leader change, and can be restored with the encryption key file", async (t) => {
     const root = createDirectory(t);
     const [directory, keyFile] = [join(root, "backups"), join(root, "key")];
     writeFileSync(keyFile, execFileSync(PROGRAM, ["keygen"]));

@@ -94,8 +94,8 @@ const STEP_TABLE: Readonly<Record<string, Step>> = {
 };
 
 /**
- * Picks one of the least frequently run steps that are currently possible, so that even short runs
- * cover most steps.
+ * Picks the next step. Among the steps that are currently possible, it prefers those that have run
+ * least often, so that even short runs cover most steps.
  */
 function chooseStep(
   operator: Operator,

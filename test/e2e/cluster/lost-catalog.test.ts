@@ -10,8 +10,8 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 /**
- * This timeout is shorter than the one-minute anti-entropy interval, so a sync within it cannot be
- * the periodic one.
+ * This timeout is shorter than the one-minute anti-entropy interval, so the periodic sync cannot
+ * make the tests pass.
  */
 const BEFORE_INTERVAL_MS = 40_000;
 

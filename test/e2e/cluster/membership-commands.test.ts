@@ -24,8 +24,8 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
         directory: join(directory, String(number)),
         env,
       });
-    // Give h1 an unreachable Docker Engine, so that `swarm init` finishes long after the agent has
-    // restarted.
+    // Point h1 at an unreachable Docker Engine. This delays `swarm init`, so that the command
+    // finishes long after the agent has restarted.
     [h1, h2, h3] = [create(1, { DOCKER_HOST: `tcp://${network}.1:2375` }), create(2), create(3)];
     h1.settings = {};
     await Promise.all([h1, h2, h3].map((machine) => machine.start()));

@@ -171,7 +171,10 @@ class MixedPool implements AsyncDisposable {
     );
   }
 
-  /** Waits until the catalog has exactly these nodes in each state of `serfHealth`. */
+  /**
+   * Waits until the nodes with a passing or critical `serfHealth` check in the catalog are exactly
+   * the expected ones.
+   */
   async waitForCatalog(wanted: {
     readonly passing: readonly Name[];
     readonly critical?: readonly Name[];
@@ -370,8 +373,8 @@ describe("a gossip pool of Kvorum, Consul and Serf agents on separate hosts", {
     pool.network.setPacketLoss(0.2);
     const ours = (["s1", "s2", "s3", "k1"] as const).map((name) => pool.agent(name));
     await waitForCounterIncrease(ours, "memberlist.probeNode", 8);
-    // Each member retransmits an event about four times. At this loss rate, a member misses one
-    // event in 40, so fire five events and require at least one to arrive.
+    // With 20% packet loss and about four retransmissions, a member misses one event in 40. Fire
+    // five events and require at least one to arrive.
     for (let event = 0; event < 5; event++)
       await pool
         .agent("k1")

@@ -4,8 +4,9 @@ import type { Api } from "../../support/api.ts";
 const MISSING_ID = "00000000-0000-4000-8000-00000000dead";
 
 /**
- * Exercises every RPC method that clients of the oldest release use, by sending requests to an
- * agent and checking each status. The agent and its servers may run different versions.
+ * Sends HTTP requests to an agent and checks their status codes. The requests cover every RPC
+ * method that client agents of the oldest release call. The agent and its servers may run different
+ * versions.
  */
 export async function checkRequests(api: Api, node: string): Promise<void> {
   const send = async (

@@ -188,8 +188,8 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
 
-  // New features must remain available even if one server has been down since the new leader was
-  // elected.
+  // Stop the leader, so that the next leader never hears from it. New features must still be
+  // available.
   const stopped = await cluster.leader();
   await stopped.stop();
   const leader = await cluster.leader();

@@ -122,7 +122,7 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   });
 
   for (const isLegacy of [false, true]) {
-    it(`deregisters only its own dead tasks after ${isLegacy ? "an upgrade" : "a restart"}`, async () => {
+    it(`deregisters dead tasks but keeps user-registered services after ${isLegacy ? "an upgrade" : "a restart"}`, async () => {
       await until("earlier tasks are gone", async () => (await localServices()).length === 0);
       const pid = await runProcess(`db-${isLegacy}`, manager);
       const [taskId] = await localServices();

@@ -100,8 +100,8 @@ inNamespace(
 
       async function restartAgent(whileStopped = ":"): Promise<Overlay | undefined> {
         await scope[Symbol.asyncDispose]();
-        // A stopping agent leaves a placeholder process on the plugin socket. Wait until that
-        // process is listening, because the next agent cannot stop it earlier.
+        // A stopping agent leaves a placeholder process on the plugin socket. The next agent can
+        // stop that process only once it is listening, so wait for the socket.
         if (log.length > 0)
           await until(
             "the placeholder process is listening",

@@ -24,7 +24,7 @@ interface Service {
 
 describe("process tasks", { timeout: 300_000 }, () => {
   for (const build of ORCHESTRATOR_BUILDS)
-    it(`of ${build} survive the upgrade and an edit, report their exit codes, and can be stopped`, async (t) => {
+    it(`started by ${build} survive an upgrade and a service update, report their exit codes, and can be stopped`, async (t) => {
       const previous = await oldProgram(t, build);
       if (previous === undefined) return;
       const folder = createTempDirectory("adoption");

@@ -169,7 +169,7 @@ describe("a catalog deregistration while the owning agent is down", { timeout: 2
     await owner.waitForState("db,web", "db-beat,disk,fan,web-beat");
   });
 
-  it("is applied immediately once the agent is running", async () => {
+  it("is applied immediately if the agent is running again", async () => {
     const [follower] = await cluster.followers();
     assert(follower !== undefined);
     await owner.remove(follower, { ServiceID: "db" });

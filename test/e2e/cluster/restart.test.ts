@@ -56,7 +56,7 @@ describe("restarting servers", { timeout: 400_000 }, () => {
     await cluster.waitForVoters();
   });
 
-  it("is unnecessary after a follower is paused, because it catches up without a leader change", async () => {
+  it("lets a paused follower catch up without a restart or a leader change", async () => {
     // failed servers remain voters
     const autopilot = { server_stabilization_time: "100ms", cleanup_dead_servers: false };
     await using cluster = await Cluster.form({ servers: 3, config: { autopilot } });
@@ -93,7 +93,7 @@ describe("restarting servers", { timeout: 400_000 }, () => {
 });
 
 describe("a paused leader", { timeout: 400_000 }, () => {
-  it("does not return stale data for a default read queued in its socket (lease, thesis §6.4.1)", async (t) => {
+  it("does not serve a stale result for a default read that was sent during the pause (Raft thesis §6.4.1)", async (t) => {
     if (getProgramFamily(PROGRAM) === "consul") return t.diagnostic("Consul does not promise this");
     await using cluster = await Cluster.form({ servers: 3 });
     for (let round = 0; round < 3; round++) {
@@ -124,8 +124,8 @@ describe("a paused leader", { timeout: 400_000 }, () => {
 });
 
 /**
- * Opens a connection and prepares a default read that `send` issues. The result is the raw
- * response, or empty if the connection was reset.
+ * Opens a connection for a read with default consistency. `send` sends the request. `answer`
+ * resolves with the raw response, or with an empty string if the connection was reset.
  */
 function prepareRead(
   server: ServerProcess,

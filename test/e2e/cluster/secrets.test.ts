@@ -105,7 +105,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     secrets["a token that was made"] = made.SecretID;
     assert.ok(Object.values(secrets).every((secret) => secret.length >= 20));
 
-    // This captures the log output of the requests below.
+    // Start a debug capture, so that the archive includes the log output of the requests below.
     const support = kvorum("debug", "-duration=10s", "-interval=5s", "-output=support");
     const answers = await Promise.all([
       send("GET", `/v1/kv/a?token=${secrets["a wrong token"]}`, undefined, {}),
@@ -135,7 +135,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
       }),
       send("POST", "/v1/acl/login", { AuthMethod: "none", BearerToken: made.SecretID }),
       send("GET", `/v1/acl/info/${made.SecretID}`).then(() => ""),
-      // These responses echo the ID from the request.
+      // Discard the response, because it echoes the secret ID from the request path.
       send("PUT", `/v1/acl/token/${made.SecretID}`, {}).then(() => ""),
     ]);
     assert.deepEqual(findLeaks(answers.join("\n")), []);

@@ -28,7 +28,7 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
     ["server", "SIGINT", 0],
     ["client", "SIGINT", 0],
   ] as const) {
-    it(`stops a ${kind} cleanly with exit code ${code} on ${signal}, but not on SIGHUP`, async () => {
+    it(`makes a ${kind} exit cleanly with code ${code} on ${signal}, and keep running on SIGHUP`, async () => {
       const address = `${await freeLoopback()}.1`;
       const at = silent.address();
       assert(at !== null && typeof at === "object");

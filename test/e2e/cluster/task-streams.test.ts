@@ -14,7 +14,10 @@ import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 const ROOT = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
-/** Replies in upper case once the client has half-closed the connection. */
+/**
+ * A TCP server script that echoes its input in upper case after the client half-closes the
+ * connection.
+ */
 const SERVER = `require("node:net").createServer({ allowHalfOpen: true }, (socket) => {
   let input = "";
   socket.on("data", (data) => (input += data)).on("end", () => socket.end(input.toUpperCase()));
@@ -147,7 +150,7 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
     await until("the command has stopped", async () => !existsSync(path));
   });
 
-  it("selects a container for service logs", async () => {
+  it("returns the service logs of the selected container, and reports an unknown container", async () => {
     const read = async (container: string): Promise<string> => {
       const path = `/v1/engine/services/web/logs?stdout=1&container=${container}`;
       return (await entry.api.request("GET", path)).body.toString();
@@ -169,7 +172,7 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
       await assert.rejects(run({ action: EXEC, instance }), { status: 404 });
   });
 
-  it("needs read access for logs, and write and host access for a command", async () => {
+  it("requires read access for logs, and both write and host access for exec", async () => {
     const cases = [
       ['operator = "read"', "logs"],
       ['operator = "write" host = "deny"', "logs"],

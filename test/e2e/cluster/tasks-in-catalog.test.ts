@@ -8,7 +8,10 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-/** An HTTP server that records, on SIGTERM, whether it is still in the catalog. */
+/**
+ * An HTTP server script. On SIGTERM, it records whether its task is still registered in the
+ * catalog.
+ */
 const SERVER = `
 const { writeFileSync } = require("node:fs");
 const { AGENT, NOTE, KVORUM_TASK_ID: own, PORT } = process.env;

@@ -148,7 +148,10 @@ describe("the tutorial", { timeout: 340_000 }, () => {
   let network = "";
   let initOutput = "";
 
-  /** Fills in the addresses, and the tokens that a reader copies from the output of `init`. */
+  /**
+   * Replaces the tutorial's example addresses with the test addresses, and its token placeholders
+   * with the tokens that `init` printed.
+   */
   function fillPlaceholders(script: string): string {
     return script
       .replaceAll("10.0.0.", `${network}.`)

@@ -216,7 +216,10 @@ async function rotateKeys(swarm: Swarm): Promise<void> {
   await swarm.waitUntilReady();
 }
 
-/** Returns the keys and the objects that a restore must bring back unchanged. */
+/**
+ * Reads the KV entries and cluster objects, so that they can be compared before and after a
+ * restore.
+ */
 async function readContents(swarm: Swarm): Promise<object> {
   const specs = async (kind: string): Promise<unknown> =>
     (

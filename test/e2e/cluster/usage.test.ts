@@ -18,13 +18,19 @@ import { until } from "../../support/until.ts";
 const WAIT_MS = 120_000;
 const ADMIN = randomUUID();
 const run = promisify(execFile);
-/** Uses CPU only in short-lived children, and exits with the test process at the latest. */
+/**
+ * A shell loop whose CPU usage comes from short-lived child processes. The loop ends when the test
+ * process exits.
+ */
 const WORK = `while kill -0 ${process.pid}; do head -c 3000000 /dev/zero | cksum >/dev/null; sleep 0.3; done`;
 const COMMAND = ["sh", "-c", WORK];
 
 describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
   let cluster: Cluster;
-  /** A follower, which stays up when the leader is killed. */
+  /**
+   * The server that the tests query. It is a follower, so it keeps running when the leader is
+   * killed.
+   */
   let server: ServerProcess;
 
   async function send(token: string, path: string, method = "GET", body?: object): Promise<string> {
@@ -170,7 +176,7 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
     assert.equal((await read("nodes")).status, 403);
   });
 
-  it("labels Prometheus series, and hides those of services that the token may not read", async () => {
+  it("adds labels to Prometheus series, and hides task series from tokens that cannot read the service", async () => {
     const scrape = (token: string) => send(token, "agent/metrics?format=prometheus");
     const labels = `service="web",task="web.1",task_id="\\w+",node="${server.name}"`;
     assert.match(
@@ -182,7 +188,7 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
     assert.doesNotMatch(limited, /^consul_task_/m);
   });
 
-  it("restores the history on a new leader, and shows the killed one as missing", async () => {
+  it("restores usage history after a leader change, and reports no usage for the killed node", async () => {
     const findOldest = ({ timestamps, cpuCores }: ServiceUsageHistory): number =>
       timestamps[cpuCores.findIndex((value) => value !== null)] ?? Number.POSITIVE_INFINITY;
     const oldest = findOldest(await get("service/web"));

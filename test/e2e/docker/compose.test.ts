@@ -16,7 +16,7 @@ import {
 
 const LOGIN = "me:secret";
 const { services } = STAND_IN_OVERRIDE;
-/** The test counts three tasks, so its requests must not add replicas. */
+/** Cap autoscaling at three replicas, because the test expects exactly three tasks. */
 const FIXED_REPLICAS = { deploy: { labels: { "kvorum.autoscale.max": "3" } } };
 const OVERRIDE = { services: { ...services, app: { ...services.app, ...FIXED_REPLICAS } } };
 
@@ -54,7 +54,7 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  it("starts in order, and rolls out a newly pushed latest without losing a request", async (t) => {
+  it("starts services in dependency order, and rolls out a new `latest` image without failed requests", async (t) => {
     if (missingForExample !== undefined) return cannotRun(t, missingForExample);
     await compose("up", "-d");
     await compose("up", "--wait");

@@ -20,9 +20,12 @@ export interface HostOptions {
   readonly folder: string;
   /** If false, the host runs only an agent. */
   readonly hasEngine?: boolean;
-  /** Replaces the default dockerd and its flags for networking and live restore. */
+  /**
+   * Overrides the command that starts the engine. The default is dockerd with flags for networking
+   * and live restore.
+   */
   readonly engineCommand?: readonly string[];
-  /** Replaces the default agent flags that speed up elections. */
+  /** Overrides the agent's flags. The default flags speed up elections. */
   readonly agentFlags?: readonly string[];
 }
 
@@ -207,7 +210,10 @@ export class Host implements AsyncDisposable {
     return stdout;
   }
 
-  /** Runs `top tasks` on the host, where root may administer the swarm. */
+  /**
+   * Returns the resource usage of tasks from `top tasks`. The command runs on the host, because
+   * only the local root user may administer the swarm.
+   */
   async listTaskUsage(): Promise<readonly TaskUsage[]> {
     const flags = ["--format=json", `--http-addr=${this.address}:8500`];
     return JSON.parse(await this.command(this.program, "top", "tasks", ...flags));

@@ -17,7 +17,10 @@ import { Host } from "./host.ts";
 const missing = missingForEngine();
 const WAIT_MS = 120_000;
 const LIMIT_BYTES = 32 * 2 ** 20;
-/** Exhausts its memory on the first run only, so that a healthy run hides the failed one. */
+/**
+ * A script that runs out of memory on its first run only. The failed task is then followed by a
+ * healthy one.
+ */
 const SCRIPT = `if mkdir /state/once; then sleep 1; echo last words; exec tail /dev/zero; fi
   echo recovered; exec sleep 1000`;
 

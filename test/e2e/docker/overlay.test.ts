@@ -14,16 +14,19 @@ const missing =
   (existsSync("/usr/bin/wg") && existsSync("/usr/bin/wireguard-go")
     ? undefined
     : "wireguard-tools and wireguard-go");
-/** Serves the container's hostname on port 80. */
+/** A command that serves the container's hostname over HTTP on port 80. */
 const SERVER = [
   "sh",
   "-c",
   "hostname > /tmp/index.html; httpd -h /tmp; trap 'exit 0' TERM; sleep 1000 & wait",
 ];
-/** The ping payload, as a `ping -p` argument and as it appears in a packet. */
+/**
+ * The ping payload. `byte` is the argument for `ping -p`, and `text` is the resulting packet
+ * content.
+ */
 const PATTERN = { byte: "6b", text: "k".repeat(16) };
 
-/** Two hosts with engines, and a third that runs only the leader. */
+/** The tests use three hosts. Two run a Docker Engine, and the third runs only the leader. */
 describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
   const folder = createTempDirectory("o");
   let network: Network | undefined;

@@ -14,7 +14,10 @@ import { Host } from "./host.ts";
 const [WEB_PORT, DATABASE_PORT] = [8080, 8081];
 const PASSWORD = "example-password";
 
-/** Slower failure detection, so that the old leader tolerates a restart on a busy machine. */
+/**
+ * Slows down failure detection, so that a leader of the previous release does not mark a restarting
+ * agent as failed on a busy machine.
+ */
 const AGENT_FLAGS = ['-hcl=gossip_lan { probe_interval = "3s" probe_timeout = "2s" }'];
 
 const WEB = "trap exit TERM; echo ok > /tmp/index.html; busybox httpd -h /tmp; sleep 1000 & wait";
@@ -281,7 +284,8 @@ describe("a web service and a database deployed by the previous release", () => 
       [],
       "no acknowledged write is lost",
     );
-    // The power failure records no stop, so the last two entries are both starts.
+    // The last two entries are both "start", because the database cannot log "stop" during a power
+    // failure.
     assert.deepEqual(await readFromVolume("lifecycle"), [
       "start",
       "stop",

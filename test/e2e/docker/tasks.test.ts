@@ -173,8 +173,8 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
         async () => (await engine.docker("ps", "-aq", "--filter", "name=stray")).trim() === "",
         60_000,
       );
-      // The node removes used sandboxes before it creates new ones, so only unused sandboxes are
-      // counted here.
+      // The node removes old sandboxes before it pre-creates new ones, so this count includes only
+      // new, unused sandboxes.
       await until(
         "three spare sandboxes exist",
         async () => (await sandboxes(engine)).length === 3,

@@ -14,9 +14,9 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import { until } from "../../support/until.ts";
 
 /**
- * Each task responds with its port and the client's address. For each line of input, the script
- * runs one client and prints one result. The `hold` command keeps a connection open until
- * `release`.
+ * A script that simulates the second machine. It runs task servers that respond with their port and
+ * the client's address. It also reads commands from stdin, runs a client for each and prints the
+ * result. The `hold` command keeps a connection open until `release`.
  */
 const MACHINE = `const net = require("node:net"), dgram = require("node:dgram");
 for (const port of [81, 82]) {

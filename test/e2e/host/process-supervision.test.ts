@@ -47,7 +47,7 @@ describe("supervision of process tasks", () => {
     return (await servers.reached(row.id, "shutdown")).exitCode;
   }
 
-  it("passes exactly the task's environment, whatever its names and values", async () => {
+  it("passes exactly the task's environment variables, including unusual names and values", async () => {
     const inherited = [
       "HOME",
       "USER",
@@ -128,7 +128,7 @@ describe("supervision of process tasks", () => {
     assert.equal(readLog(row), "ready\nchild 0\n");
   });
 
-  it("signals the real program when a wrapper exits without forwarding the signal", async () => {
+  it("signals the child process when its wrapper script exits without forwarding the signal", async () => {
     const server = `trap 'echo graceful; exit' TERM; echo ready; while :; do sleep 0.02; done`;
     const row = shell(`sh -c "${server}"; echo unreachable`, { StopGracePeriod: 600 * SECOND_NS });
     await firstLine(row);

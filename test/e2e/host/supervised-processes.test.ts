@@ -118,7 +118,7 @@ describe("supervised process tasks", { timeout: 300_000 }, () => {
     assert.equal(servers.tasks.get(task.id)?.status.state, "running");
   });
 
-  it("report readiness in the task status and the catalog, and stay ready when adopted", async () => {
+  it("report readiness in the task status and the catalog, and stay ready across an agent restart", async () => {
     await using fixture = new Fixture();
     const { servers } = fixture;
     const server = `require("http").createServer((_, response) =>

@@ -78,7 +78,7 @@ for (const { agent, program, lines } of [
   });
 }
 
-/** The flag that Consul added to a command after 1.8.7. */
+/** Maps each command to the flag that Consul added to it after 1.8.7. */
 const LATER_FLAGS: Readonly<Record<string, string>> = { watch: "  -filter=<string>" };
 
 describe("command help compared with Consul's", () => {

@@ -13,7 +13,10 @@ import { findPeerProgram } from "../../support/programs.ts";
 
 const consul = findPeerProgram("usr/bin/consul");
 const MISSING = "consul 1.8.7, to compare configuration keys and flags (scripts/peers)";
-/** Documented keys that Consul rejects because of a bug: two of its fields share one name. */
+/**
+ * Documented keys that Consul rejects because of a bug: two fields of Consul's configuration struct
+ * have the same key name.
+ */
 const BROKEN_IN_CONSUL = ["advertise_addr_wan_ipv6"];
 /** Keys and sections that Consul added after 1.8.7. */
 const ADDED_LATER = ["tls", ...ALL_SETTINGS.filter(({ later }) => later).map(({ key }) => key)];

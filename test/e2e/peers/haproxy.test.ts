@@ -58,7 +58,10 @@ class HaproxyFixture implements AsyncDisposable {
     return new HaproxyFixture(await DnsAgent.start(PROGRAM, {}));
   }
 
-  /** Starts a server on the agent's address or another one, and registers it as passing. */
+  /**
+   * Starts an HTTP server and registers it as passing. The server listens on the agent's address,
+   * or on a different address if `elsewhere` is set.
+   */
   async add(
     name: string,
     {
@@ -104,7 +107,8 @@ class HaproxyFixture implements AsyncDisposable {
   }
 
   /**
-   * Waits until exactly the expected servers respond through a frontend. An empty list expects 503.
+   * Waits until a frontend routes to exactly the expected servers. If `expected` is empty, waits
+   * until the frontend returns 503.
    */
   async waitForServers(
     frontend: keyof typeof FRONTENDS,

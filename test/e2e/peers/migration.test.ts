@@ -31,7 +31,7 @@ const TOKENS = [
   "-service-identity=web",
   "-node-identity=s1:dc1 -expires-ttl=1h",
 ];
-/** Commands whose exit codes show a token's permissions. */
+/** Commands that test a token's permissions. Each command succeeds only if the token allows it. */
 const PROBES = [
   "kv get vault/core/seal-config",
   "kv put app/setting 1",

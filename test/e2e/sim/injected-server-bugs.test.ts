@@ -58,8 +58,8 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     bug: "commits stop waking watchers",
     caughtBy: /watches.*slept on/s,
-    // This interval is longer than any run, so the clock never jumps. Setting it disables the
-    // orchestrator, whose checks would otherwise fail first.
+    // Enable clock jumps only to disable the orchestrator, whose checks would otherwise fail first.
+    // The interval is longer than any run, so the clock never actually jumps.
     weather: { wallStepEveryMs: 3_600_000 },
     plant: {
       machine: (machine) => {

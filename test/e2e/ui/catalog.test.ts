@@ -36,7 +36,7 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     assert.equal(await page.getByRole("link", { name: /Leader/ }).count(), 1);
   });
 
-  it("names the holder of a lock, also if its session has no name", async (t) => {
+  it("shows the holder of a lock, even if the session has no name", async (t) => {
     const page = await open(t, url("dc1/kv/lock/edit"));
     if (page === undefined) return;
     for (const Name of ["billing-worker", ""]) {
@@ -51,7 +51,7 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     await page.getByText("nobody").waitFor();
   });
 
-  it("creates a key with its value at Consul's URL, and never overwrites one", async (t) => {
+  it("creates a key from Consul's create URL, and refuses to overwrite an existing key", async (t) => {
     const page = await open(t, url("dc1/kv/config/create"));
     if (page === undefined) return;
     const create = async (value: string): Promise<void> => {
@@ -92,7 +92,7 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
       await assertAccessible(page);
     });
 
-  it("reads and writes the datacenter in the URL, and shows no local data under its name", async (t) => {
+  it("uses the datacenter from the URL, and shows no local data for a remote datacenter", async (t) => {
     await until("dc2 is reachable", () => agent.call("GET", "catalog/nodes?dc=dc2"));
     const page = await open(t, url("dc2/nodes"));
     if (page === undefined) return;

@@ -82,7 +82,7 @@ describe("deploying a Compose file from the web UI", { timeout: 300_000 }, () =>
     assert.deepEqual(await listServices(), []);
   });
 
-  it("is refused for a page from another site", async () => {
+  it("rejects cross-origin requests", async () => {
     for (const action of ["plan", "deploy"]) {
       const response = await fetch(`${agent.origin}/v1/workload/compose/${action}`, {
         method: "POST",
@@ -93,7 +93,7 @@ describe("deploying a Compose file from the web UI", { timeout: 300_000 }, () =>
     }
   });
 
-  it("manages a project of kvorum compose, and refuses a plan that is out of date", async (t) => {
+  it("updates a project deployed by `kvorum compose`, and rejects an outdated plan", async (t) => {
     const page = await open(t, url());
     if (page === undefined) return;
     const up = (text: string): Promise<string> => {
@@ -167,7 +167,7 @@ describe("the routes that deploy a Compose file", { timeout: 300_000 }, () => {
     assert.match(text, /compose.yaml:4: .*was not uploaded.*compose.yaml:5: .*PATH is not set/);
   });
 
-  it("locate the leader's rejection at the service's line", async () => {
+  it("report an error from the leader at the line that defines the service", async () => {
     const compose =
       "services:\n  app:\n    image: idle:1\n    secrets: [s]\nsecrets:\n  s: { external: true }";
     assert.match((await send("plan", { compose })).text, /compose.yaml:2: .*secret not found: s/);

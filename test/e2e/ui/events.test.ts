@@ -12,7 +12,7 @@ describe("the event page of the web UI", { timeout: 300_000 }, () => {
       compose: JSON.stringify({ services: { app: { image: "process", ...service } } }),
     });
 
-  it("shows scaling in each language", async (t) => {
+  it("shows a scaling event in every supported language", async (t) => {
     for (const scale of [1, 2]) await deploy("shop", { command: ["sleep", "600"], scale });
     const texts = {
       "en-US": "was scaled from 1 to 2",

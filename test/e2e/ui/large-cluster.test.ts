@@ -13,7 +13,7 @@ const REPLICAS = [5_000, ...Array.from({ length: 50 }, () => 100)];
 const MAX_ELEMENTS = 2_500;
 const MAX_RESPONSE_BYTES = 500_000;
 
-/** Each page, and an element that shows that its data has loaded. */
+/** Maps each page's path to an element that appears once the page's data has loaded. */
 const PAGES: Readonly<Record<string, (page: Page) => Locator>> = {
   overview: (page) => page.getByText(`1–12 of ${NODES + 1}`),
   "overview?filter=n499": (page) => page.getByRole("article", { name: "n499" }),
@@ -48,7 +48,8 @@ describe("the web UI with 500 nodes and 10,000 tasks", { timeout: 900_000 }, () 
       await page.goto(getUiUrl(await run.leader(), `dc1/${path}`));
       await findContent(page).waitFor();
       const elapsedMs = Math.round(performance.now() - startedAt);
-      // Include secondary requests. A page with a blocking query never becomes idle.
+      // Wait for follow-up requests, so that they are measured too. Ignore the timeout, because a
+      // page with a blocking query never becomes idle.
       await page.waitForLoadState("networkidle", { timeout: 2_000 }).catch(() => undefined);
       const elements = await page.locator("*").count();
       const [bytes, url] = await page.evaluate<[number, string]>(`performance

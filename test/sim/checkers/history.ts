@@ -5,8 +5,8 @@
 export type Outcome = "ok" | "failed" | "unknown";
 
 /**
- * One client call. Times are in virtual milliseconds. Stamps are sequence numbers that order events
- * with the same time.
+ * One client call. `invokedMs` and `returnedMs` are virtual times in milliseconds. `invoked` and
+ * `returned` are sequence numbers, which order events that occur at the same time.
  */
 export interface Operation<Input, Output> {
   readonly client: string;
@@ -14,7 +14,7 @@ export interface Operation<Input, Output> {
   readonly input: Input;
   readonly invokedMs: number;
   readonly invoked: number;
-  /** The stamp at which the call returned, or `undefined` if it never returned. */
+  /** The sequence number of the call's return, or `undefined` if the call never returned. */
   returned: number | undefined;
   returnedMs: number | undefined;
   outcome: Outcome;

@@ -250,8 +250,8 @@ export class RaftInvariants implements StorageWatcher {
     const known = this.#committed[index];
     if (known?.term === entry.term) return;
     const synced = this.#isOnQuorum(mirror, entry, { isOther: known !== undefined });
-    // If commands are not unique, a matching command proves nothing: the entry may be uncommitted
-    // and about to be overwritten.
+    // When commands can repeat, an entry that matches the applied command may still be uncommitted
+    // and about to be overwritten. Skip it unless a quorum has synced it.
     if (!synced && !this.#commandsDiffer) return;
     if (known !== undefined)
       this.#scheduler.fail("state-machine safety", `${id} commits another entry at ${index}`);
@@ -264,11 +264,10 @@ export class RaftInvariants implements StorageWatcher {
   }
 
   /**
-   * Checks whether a quorum has synced the entry under any plausible configuration. The candidates
-   * are the configuration that was active at the entry's index, later configurations, and
-   * configurations that are not yet in the log. `isOther` is true if a different entry was
-   * committed at this index. In that case, snapshots and unknown configurations do not count as
-   * evidence of a quorum.
+   * Reports whether a quorum has synced the entry. The quorum may come from the configuration that
+   * was active at the entry's index, or from any later configuration. \n`isOther` is true if a
+   * different entry was committed at this index. Snapshots and unknown configurations then do not
+   * count as evidence of a quorum.
    */
   #isOnQuorum(mirror: Mirror, entry: Entry, { isOther }: { readonly isOther: boolean }): boolean {
     const configurations: Configuration[] = [];

@@ -12,6 +12,9 @@ export class RaftImage {
   /** Contiguous log entries. */
   entries: Entry[] = [];
   snapshots: StoredSnapshot[] = [];
-  /** The highest index that was removed by a compaction that has not been synced to disk yet. */
+  /**
+   * The last index of the most recent compaction, if that compaction has not been synced to disk
+   * yet.
+   */
   unsyncedCompaction: Index = asIndex(0);
 }

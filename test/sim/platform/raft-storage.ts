@@ -12,7 +12,10 @@ import type { SimDisk } from "./disk.ts";
 import type { RaftImage } from "./raft-image.ts";
 import { SimSnapshotStore } from "./snapshot-store.ts";
 
-/** Is notified when a server loads its Raft state, and before each write reaches the disk. */
+/**
+ * An observer that is notified when a server loads its Raft state, and before each write reaches
+ * the disk.
+ */
 export interface StorageWatcher {
   wrote(process: SimProcess, batch: LogWrite): void;
   loaded(process: SimProcess, stored: StoredRaft): void;

@@ -48,8 +48,8 @@ const FINAL_CALLS_MS = 10_000;
 /** Fraction of runs that use a LAN gossip pool. Applies only to runs without membership changes. */
 const POOLED_SHARE = 0.4;
 /**
- * The time allowed for gossip to converge. A member that misses a broadcast catches up in a
- * push-pull sync with a random peer, which runs every 30 seconds.
+ * The time allowed for gossip to converge. A member that misses a broadcast catches up at its next
+ * push/pull sync, which runs every 30 seconds with a random peer.
  */
 const POOL_HEALS_MS = 120_000;
 

@@ -126,8 +126,8 @@ function lockIntervals(
 }
 
 /**
- * Returns the earliest position in the history at which a session expiry at `timeMs` can take
- * effect. The result is a sequence number just after the last event that precedes `timeMs`.
+ * Converts a time to a position in the history. Returns a sequence number just after the last event
+ * before `timeMs`, or `otherwise` if there is no such event.
  */
 function stampBefore(history: StoreHistory, timeMs: number, otherwise: number): number {
   let latest = 0;

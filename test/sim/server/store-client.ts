@@ -229,8 +229,8 @@ async function setPair(backend: Backend, value: string): Promise<StoreOutput> {
 }
 
 /**
- * Merges the two keys that transactions write together into one entry. If their values differ, the
- * entry gets a value that no client wrote, so that the checker reports a violation.
+ * Merges the entries of the two keys that every transaction writes together. If their values
+ * differ, the merged entry gets a value that no client wrote, so the checker reports a violation.
  */
 function mergePair(entries: readonly KvEntry[]): ObservedEntry | undefined {
   const [a, b] = entries.map(toObservedEntry);

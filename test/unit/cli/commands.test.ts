@@ -20,7 +20,7 @@ describe("the command line", () => {
     assert.equal((await kvorum(["--help"])).code, 0);
   });
 
-  it("lists every implemented command once, and no other", async () => {
+  it("lists each implemented command exactly once in the help, and omits unimplemented commands", async () => {
     const listed = [...(await kvorum(["--help"])).out.matchAll(/^ {4}(\S+)/gm)].map(
       ([, name]) => name,
     );

@@ -101,7 +101,7 @@ describe("commands that read a text file", () => {
     });
   }
 
-  it("validates a configuration in every encoding, and with Latin-1 in a comment", async () => {
+  it("accepts a configuration file in every supported encoding, or with a Latin-1 comment", async () => {
     const text = `# café\ndata_dir = "${directory}"\nbind_addr = "127.0.0.1"\n`;
     for (const encode of [
       ...Object.values(ENCODINGS),

@@ -53,7 +53,7 @@ const check: Check = { ...sampleCheck("c", { node: "n" }), createIndex: 5, modif
 const body = (value: unknown) => parseJson(JSON.stringify(value));
 
 describe("response encoding (Consul 1.8.7)", () => {
-  it("encodes a key with full-precision flags, and includes the session only if it is locked", () => {
+  it("encodes a key's 64-bit flags exactly, and includes the session only if the key is locked", () => {
     assert.equal(
       writeKvEntry(entry),
       String.raw`{"LockIndex":1,"Key":"a\u003cb\u003eé","Flags":18446744073709551615,"Value":"aGVsbG8=","Session":"d9e0f1a2-1111-2222-3333-444455556666","CreateIndex":7,"ModifyIndex":9}`,

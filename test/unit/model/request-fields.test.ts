@@ -5,8 +5,8 @@ import { parseTime } from "../../../src/lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../src/lib/util/json.ts";
 import * as model from "../../../src/model/index.ts";
 
-// The request types of Consul's Go client, as sample values for their fields. An object is a nested
-// type, except for the three constants below, which are single values.
+// The request types of Consul's Go client, with a sample value for each field. Objects represent
+// nested types, except for `MAP`, `PORTS` and `HEADER`, which are leaf values.
 
 const MAP = { key: "x" };
 const PORTS = [{ Name: "x", Port: 7, Default: true }];
@@ -208,7 +208,10 @@ const OUTPUT_FIELD = /(CreateIndex|ModifyIndex|Hash|CreateTime|^ACLToken\.AuthMe
 
 interface FieldCase {
   readonly path: readonly string[];
-  /** Bodies in which the field is empty and set. Both contain no other field. */
+  /**
+   * Request bodies that contain only this field. Its value is empty in `empty` and non-empty in
+   * `set`.
+   */
   readonly empty: JsonObject;
   readonly set: JsonObject;
 }
@@ -236,7 +239,7 @@ function toEmpty(sample: JsonValue | undefined): JsonValue {
 
 describe("the request types of the Go client", () => {
   for (const [type, [decode, fields]] of Object.entries(REQUESTS)) {
-    it(`accepts each field of ${type} when empty, and decodes it or rejects it by name when set`, () => {
+    it(`accepts every empty field of ${type} and never silently ignores a non-empty one`, () => {
       const ignored: string[] = [];
       for (const { path, empty, set } of listFields(fields)) {
         const name = [type, ...path].join(".");

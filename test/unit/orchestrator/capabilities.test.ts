@@ -245,7 +245,7 @@ describe("an engine outage", () => {
   });
 });
 
-describe("a task with newer options", () => {
+describe("a task with options that older agents do not support", () => {
   const restricted = { ContainerSpec: { Image: "web", Privileges: { NoNewPrivileges: true } } };
 
   it("stays pending until a node runs an agent version that supports those options", async () => {

@@ -125,8 +125,8 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   NetworkMode: "none",
 };
 /**
- * Sample harmless edits for each spec field. `Suspended` is excluded, as are the fields that cannot
- * be changed individually through the API.
+ * Sample edits, by spec field, that must not replace tasks or rerun jobs. `Suspended` is excluded,
+ * as are the fields that cannot be changed individually through the API.
  */
 const HARMLESS: Record<
   Exclude<

@@ -32,7 +32,7 @@ async function recordStates(swarm: FakeSwarm, ms: number): Promise<readonly stri
   return states;
 }
 
-describe("replicas with an identity", () => {
+describe("replicas with stable identities", () => {
   it("start in order, and stop in reverse order", async () => {
     await using swarm = createSwarm(2);
     swarm.addService("db", { ...replicas(3), Identity: "ordered" });
@@ -41,7 +41,7 @@ describe("replicas with an identity", () => {
     assert.deepEqual(await recordStates(swarm, 2_000), ["1+ 2+ 3+", "1+ 2+", "1+", ""]);
   });
 
-  it("are updated from the highest slot, and recover from a broken version", async () => {
+  it("are updated in descending slot order, and resume updating once a broken image is replaced", async () => {
     await using swarm = createSwarm(2);
     swarm.addService("db", { ...replicas(3), Identity: "ordered", TaskTemplate: template() });
     await swarm.run(4_000);
@@ -69,7 +69,7 @@ describe("replicas with an identity", () => {
   });
 
   for (const table of ["nodes", "tasks"] as const) {
-    it(`are not replaced on a lost node until the corresponding row in the ${table} table is deleted`, async () => {
+    it(`are not replaced after their node is lost until the old entry is deleted from ${table}`, async () => {
       await using swarm = createSwarm(1);
       swarm.addService("db", { Identity: "parallel" });
       await swarm.run(1_000);

@@ -59,7 +59,7 @@ function container(fields: Partial<ContainerStatus>): Pick<TaskStatus, "containe
 }
 
 describe("the workload summary", () => {
-  it("lists each node's capacity, reservations and tasks, and no problem while tasks start", async () => {
+  it("lists each node's capacity, reservations and tasks, and reports no problems while tasks start", async () => {
     await using swarm = createSwarm(2);
     const Reservations = { NanoCPUs: 1e9, MemoryBytes: 100 };
     swarm.addService("web", {
@@ -81,7 +81,7 @@ describe("the workload summary", () => {
     });
   });
 
-  it("reports the scheduler's reason, and a service that waits for the unschedulable one", async () => {
+  it("reports why a service is unschedulable, and warns about a service that depends on it", async () => {
     await using swarm = createSwarm(2);
     const Placement = { Constraints: ["node.labels.zone==b"] };
     swarm.addService("db", { ...replicas(3), TaskTemplate: template({ Placement }) });
@@ -96,7 +96,7 @@ describe("the workload summary", () => {
     assert.deepEqual([Count, Object.values(Excluded)], [3, [2]]);
   });
 
-  it("names the task that ran out of memory for a while after its replacement runs", async () => {
+  it("keeps reporting an out-of-memory failure for a limited time after the task is replaced", async () => {
     await using swarm = createSwarm(1, CRASHING);
     const Resources = { Limits: { MemoryBytes: 64 } };
     swarm.addService("web", { TaskTemplate: template({ Resources }) });
@@ -113,7 +113,7 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm, RECENT_FAILURE_MS), []);
   });
 
-  it("reports containers that fail within their task", async () => {
+  it("reports container failures while the container's task keeps running", async () => {
     await using swarm = createSwarm(1, CRASHING);
     swarm.addService("web", { TaskTemplate: template() });
     await swarm.run(1_000);
@@ -135,7 +135,7 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm, RECENT_FAILURE_MS), ["web image-pull-failed critical"]);
   });
 
-  it("classifies a failure by its cause, and drops a pull failure once the task runs", async () => {
+  it("classifies failures by cause, and clears an image pull failure once the task is running", async () => {
     await using swarm = createSwarm(1, CRASHING);
     for (const name of ["pull", "sick"]) swarm.addService(name, { TaskTemplate: template() });
     await swarm.run(1_000);
@@ -191,7 +191,7 @@ describe("the workload summary", () => {
     ]);
   });
 
-  it("counts the tasks of a rollout, which ends without a problem", async () => {
+  it("reports updated and outdated task counts during a successful rollout", async () => {
     await using swarm = createSwarm(1);
     const UpdateConfig = updateConfig({ Delay: SECOND, Monitor: SECOND });
     swarm.addService("web", { ...replicas(2), TaskTemplate: template(), UpdateConfig });

@@ -7,7 +7,7 @@ import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const ONE: ServiceMode = { Replicated: { Replicas: 1 } };
 
-/** Returns the largest number of containers that any slot of `app` has now. */
+/** Returns the maximum number of running containers in any one slot of the service `app`. */
 function maxContainersPerSlot(swarm: FakeSwarm): number {
   const running = new Set([...swarm.nodes.values()].flatMap((node) => node.running));
   const slots = swarm
@@ -85,7 +85,7 @@ describe("a stop-first slot", () => {
     });
   }
 
-  it("waits as long as the old task takes to stop, without failing the update", async () => {
+  it("waits for a slow old task to stop without counting the wait toward the update deadline", async () => {
     await using swarm = new FakeSwarm({ behaviour: { stopMs: 85_000 } });
     swarm.addNode("n1");
     const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { StopGracePeriod: 300e9 } };

@@ -151,7 +151,7 @@ it("parses the routes in the route label and names an invalid route in the error
   assert.match(getRouteLabelError({ "kvorum.route": " " }) ?? "", /expected/);
 });
 
-it("tasks without a network get a node port for each route", async () => {
+it("publishes each route's target port on the node when a task has no network", async () => {
   await using swarm = new FakeSwarm();
   swarm.addCluster();
   swarm.addNode("n1");

@@ -144,7 +144,7 @@ describe("rolling updates", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1"]);
   });
 
-  it("pauses after the canaries until promoted", async () => {
+  it("pauses after updating the canary tasks, and resumes when the update is promoted", async () => {
     await using swarm = await startSwarm(
       web(4, {}, { Labels: { [SERVICE_OPTION_LABELS.canaries]: "1" } }),
     );

@@ -176,7 +176,7 @@ describe("a slot with a named local volume", () => {
     assert.deepEqual(swarm.running("db"), ["1@n4"]);
   });
 
-  it("waits for a node that was lost before it reported the first start", async () => {
+  it("does not fail over if its node is lost before reporting whether the first task started", async () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1").connected = false;
     swarm.addService("db", { TaskTemplate: template("db:1") });
@@ -284,7 +284,7 @@ describe("a service that is removed and created again", () => {
     assert.deepEqual(await recreate(swarm, template("db:2")), { running: "1@n1", warnings: "" });
   });
 
-  it("is placed freely if it uses another volume", async () => {
+  it("can run on any node if it uses a different volume", async () => {
     await using swarm = await startDatabase();
     assert.match(
       (await recreate(swarm, template("db:2", {}, { ...DATA, Source: "other" }))).running,

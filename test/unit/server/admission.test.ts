@@ -51,7 +51,7 @@ function createLoneLeader(removedAgents: Readonly<Record<string, number>>) {
 }
 
 describe("a server in the gossip pool but not in the Raft configuration", () => {
-  it("is added again if it was only offline", async () => {
+  it("is added back if its node was not removed from the swarm", async () => {
     const { context, other, added } = createLoneLeader({ "id of c": 1 });
     assert.deepEqual(findJoiningServers(context), [other]);
     await admitServer(context, other, new Map());

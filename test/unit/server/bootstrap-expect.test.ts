@@ -22,7 +22,7 @@ function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapPromi
 }
 
 describe("BootstrapPromises", () => {
-  it("promises to bootstrap with only one coordinator and server set until the promise expires", () => {
+  it("rejects a different coordinator or server set until the current promise expires", () => {
     const at = { nowMs: 0 };
     const promises = createPromises(at);
     const one = { founder: "a", servers: ["a", SELF, "c"] };

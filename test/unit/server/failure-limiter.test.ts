@@ -49,7 +49,7 @@ describe("a leader during a mass failure", () => {
   };
   const names = Array.from({ length: 20 }, (_, at) => `n${at}`);
 
-  it("marks only eight members critical and never marks a member that recovers while it is deferred", async (t) => {
+  it("marks only eight members critical and skips rate-limited members that recover", async (t) => {
     await using cluster = new TestCluster();
     const server = await cluster.add(1, {
       bootstrap: true,

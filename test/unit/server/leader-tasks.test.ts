@@ -60,7 +60,7 @@ describe("leader tasks", () => {
     ["follower", "leader"],
     ["follower", "leader", "follower", "leader"],
   ] as const) {
-    it(`restart only after the first term's cleanup has finished, when the server becomes ${roles.join(", ")}`, async () => {
+    it(`restart only after the first term's cleanup, for the role sequence ${roles.join(", ")}`, async () => {
       const { events, become, finishCleanup } = createServer();
       await become("leader");
       for (const role of roles) await become(role);
@@ -70,7 +70,7 @@ describe("leader tasks", () => {
     });
   }
 
-  it("end version negotiation if the cleanup of an earlier term may be waiting for the negotiation", async () => {
+  it("time out version negotiation if the previous term's cleanup is blocked", async () => {
     const { clock, events, become } = createServer();
     await become("leader");
     clock.advanceTo(VERSION_NEGOTIATION_MS);

@@ -37,7 +37,7 @@ describe("LogVersionTracker", () => {
     assert.equal(versions.common, 0);
   });
 
-  it("allows a recorded version only after its entry is applied", () => {
+  it("allows a new cluster version only after the log entry that raises it is applied", () => {
     const { versions, state } = createLeader(0);
     versions.setReported(LOG_VERSION);
     assert.equal(versions.common, 1);
@@ -51,7 +51,7 @@ describe("LogVersionTracker", () => {
     assert.equal(versions.negotiation, undefined);
   });
 
-  it("releases held writes when the leadership ends", async () => {
+  it("unblocks writes that are waiting for version negotiation when leadership is lost", async () => {
     const { versions, changeRole } = createLeader(0);
     const { negotiation } = versions;
     assert(negotiation !== undefined);

@@ -133,7 +133,7 @@ describe("a single server", () => {
 
     const tookMs = performance.now() - began;
     assert.equal(response.meta.index, meta.index);
-    // There is no upper bound, because timers on a busy machine can be arbitrarily late.
+    // Check only the lower bound, because timers on a busy machine can be arbitrarily late.
     assert.ok(tookMs >= 159, `${tookMs} ms`);
   });
 

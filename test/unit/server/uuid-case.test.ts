@@ -77,7 +77,7 @@ describe("a UUID in upper case", () => {
     return Object.values(rows)[0]?.[0]?.id ?? assert.fail();
   };
 
-  it("binds a prepared query to its session", async () => {
+  it("is accepted as the session ID of a prepared query", async () => {
     const session = await createSession();
     const id = await backend.call("Query.Create", {
       query: { ...QUERY, session: upper(session) },
@@ -89,7 +89,7 @@ describe("a UUID in upper case", () => {
     });
   });
 
-  it("reads, resolves, updates and deletes a prepared query", async () => {
+  it("is accepted when reading, resolving, updating and deleting a prepared query", async () => {
     const query = { ...QUERY, session: await createSession() };
     const id = upper(await backend.call("Query.Create", { query, options: write }));
     await backend.call("Query.Update", {
@@ -102,7 +102,7 @@ describe("a UUID in upper case", () => {
     assert.deepEqual((await backend.call("Query.List", { options: read })).value, []);
   });
 
-  it("renews a session, and acquires, checks and releases its lock", async () => {
+  it("is accepted as a session ID for renewals and lock operations", async () => {
     const session = upper(await createSession());
     const key = utf8ToByteString("lock");
     const entry = { key, value: Buffer.from("x"), flags: 0n, session };
@@ -123,7 +123,7 @@ describe("a UUID in upper case", () => {
     assert(await backend.call("KV.Apply", { write: { verb: "unlock", ...entry }, options: write }));
   });
 
-  it("reads, links, updates and deletes policies, roles and tokens", async () => {
+  it("is accepted as the ID of a policy, role or token", async () => {
     const policyInput = { id: "", name: "p", description: "", rules: "", datacenters: [] };
     const policy = upper(await writeAcl({ kind: "policy", policy: policyInput }));
     const roleInput = { ...GRANTS, id: "", name: "r", policies: [{ id: policy, name: "" }] };

@@ -24,7 +24,7 @@ describe("log lines", () => {
   const buildLine = (second: number, task: string, text: string): string =>
     `2026-01-01T00:00:0${second}.000000000Z com.docker.swarm.node.id=n,com.docker.swarm.task.id=${task} ${text}\n`;
 
-  it("are merged by time, and followed by the agent's warning", () => {
+  it("are sorted by time across tasks, with the agent's warnings last", () => {
     const stream = Buffer.concat([
       encodeFrame(1, buildLine(2, "a", "  später")),
       encodeFrame(3, "node n2 is not available"),

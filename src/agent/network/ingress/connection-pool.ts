@@ -3,7 +3,7 @@ import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
 import type { Backend } from "../proxy/index.ts";
 import { BACKEND_IDLE_MS, CONNECT_TIMEOUT_MS, MAX_IDLE_BACKEND_CONNECTIONS } from "./limits.ts";
 
-/** Receives the events of a connection while it uses that connection. */
+/** Event handlers of the request that is currently using a pooled connection. */
 export interface ConnectionUser {
   onConnect(): void;
   onData(data: Buffer): void;
@@ -12,13 +12,19 @@ export interface ConnectionUser {
   onClose(): void;
 }
 
-/** A connection to a task. Its listeners stay in place, because adding them per request is slow. */
+/**
+ * A connection to a task. The socket's event listeners are registered only once, because
+ * registering them for each request is slow.
+ */
 export class TaskConnection {
   readonly socket: Socket;
   /** The task's host and port. */
   readonly address: string;
   user: ConnectionUser | undefined;
-  /** When the last request ended, or `undefined` during the first request. */
+  /**
+   * The time at which the connection was last returned to the pool, or `undefined` for a new
+   * connection.
+   */
   releasedAt: number | undefined;
 
   constructor(socket: Socket, address: string) {

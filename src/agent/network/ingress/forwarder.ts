@@ -28,7 +28,10 @@ export class Forwarder implements Disposable {
     return this.#active.keys();
   }
 
-  /** Forwards a request to a task that is not in `tried`, and tries others while that is safe. */
+  /**
+   * Forwards a request to a task that is not in `tried`. If the attempt fails and the request is
+   * safe to retry, tries another task.
+   */
   forward(exchange: RoutedExchange, tried?: ReadonlySet<string>, attempt = 1): void {
     const { request, response, balancer, target } = exchange;
     const backend = balancer.nextFor(request.socket.remoteAddress ?? "", tried);

@@ -13,8 +13,8 @@ const HOP_HEADERS = new Set([
   "upgrade",
 ]);
 /**
- * The proxy sets these headers itself, so that a client cannot claim another address or make the
- * task disagree about where the body ends.
+ * Client headers that are not forwarded. The proxy sets its own values where needed, which prevents
+ * address spoofing and request smuggling.
  */
 const REQUEST_OMITTED = new Set([
   ...HOP_HEADERS,

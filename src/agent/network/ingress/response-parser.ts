@@ -26,7 +26,10 @@ export interface ResponseListener {
   onBody(chunk: Buffer): void;
   /** `isReusable` is true if the connection can carry another request. */
   onEnd(isReusable: boolean): void;
-  /** Replaces the other calls for status 101. `rest` is the first data of the new protocol. */
+  /**
+   * Called instead of `onHead`, `onBody` and `onEnd` for status 101. `rest` holds the bytes after
+   * the headers, which belong to the new protocol.
+   */
   onUpgrade(head: Readonly<ResponseHead>, rest: Buffer): void;
 }
 
@@ -42,14 +45,14 @@ export class ResponseParser {
   readonly #method: string;
   #state: State = "status";
   #head = createHead();
-  /** The start of a line whose end has not arrived. */
+  /** Buffers an incomplete line until its line ending arrives. */
   #partialLine = "";
   /** Size of the lines read since the last body data. */
   #lineBytes = 0;
   /** Bytes left in the body or the current chunk. */
   #remaining = 0;
 
-  /** `method` is the method of the request. */
+  /** Creates a parser for the response to a request with the HTTP method `method`. */
   constructor(method: string, listener: ResponseListener) {
     this.#method = method;
     this.#listener = listener;
@@ -105,7 +108,7 @@ export class ResponseParser {
     return end;
   }
 
-  /** Returns the next state, as do the methods below. */
+  /** Parses one line and returns the parser's next state. */
   #parseLine(state: LineState, line: string): State {
     switch (state) {
       case "status":

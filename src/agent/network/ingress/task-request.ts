@@ -8,7 +8,9 @@ import { type ResponseHead, type ResponseListener, ResponseParser } from "./resp
 export type RequestOutcome =
   /** The response is complete, and the connection can carry another request. */
   | "reusable"
-  /** The client needs no other response, and the connection is closed or now a tunnel. */
+  /**
+   * The request is over and must not be retried. The connection was closed or upgraded to a tunnel.
+   */
   | "finished"
   /** The task did not accept the connection. The request's body is still unread. */
   | "unsent"
@@ -52,7 +54,8 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   }
 
   onData(data: Buffer): void {
-    // Relay the headers and all body chunks in this data with one system call.
+    // Cork the client socket, so that everything parsed from this chunk is sent with one system
+    // call.
     const client = this.#exchange.request.socket;
     client.cork();
     const isValid = this.#parser.push(data);
@@ -73,7 +76,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
     try {
       response.writeHead(head.status, buildResponseHeaders(head));
     } catch {
-      // Node.js refuses to send some headers, such as Trailer in a response with a length.
+      // `writeHead` throws on some invalid headers, such as Trailer combined with Content-Length.
       this.#close("finished");
       sendStatus(response, 502);
       return;

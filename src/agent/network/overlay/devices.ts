@@ -231,7 +231,8 @@ export class OverlayDevices {
     for (const [port, createdAt] of this.#joining)
       if (now - createdAt > VETH_ATTACH_GRACE_MS) this.#joining.delete(port);
     const ports = links.filter(({ name }) => isBridgePort(name));
-    // The engine moves a container's end back to the host when the container stops.
+    // When a container stops, Docker Engine moves the container's end of the veth pair back to the
+    // host. A pair with an end on the host is therefore unused, unless it was just created.
     const onHost = ports.length === 0 ? new Set<string>() : await this.#kernel.hostVeths();
     const inUse = new Map<number, Set<string>>();
     for (const { name, alias, master } of ports) {
@@ -332,7 +333,7 @@ export class OverlayDevices {
   }
 }
 
-/** Reports whether a device has one of our names but is unused or of the wrong type. */
+/** Reports whether a device is named like an overlay device but is unused or of the wrong type. */
 function isLeftover(
   { name, kind }: NetworkLink,
   ports: ReadonlyMap<number, ReadonlySet<string>>,

@@ -133,7 +133,7 @@ export function decodeListedNetwork({
   });
 }
 
-/** Validates a saved entry. */
+/** Reports whether a value loaded from disk is a valid `EngineNetwork`. */
 export function isEngineNetwork(value: unknown): value is EngineNetwork {
   if (typeof value !== "object" || value === null) return false;
   const {

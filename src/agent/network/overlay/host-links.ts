@@ -17,7 +17,10 @@ export interface HostLinksOptions {
   cluster(): ClusterAddressAllocator;
   getLatestNetworks(): NodeNetworks | undefined;
   describe(row: NetworkRow): Promise<EngineNetwork>;
-  /** Creates a veth pair on the network's bridge and returns the name of its free end. */
+  /**
+   * Creates a veth pair, attaches one end to the network's bridge, and returns the name of the
+   * other end.
+   */
   join(network: EngineNetwork, endpointId: string): Promise<string>;
   leave(endpointId: string): Promise<void>;
 }
@@ -32,7 +35,7 @@ export class HostLinks implements AsyncDisposable {
   readonly #reconciler: Reconciler;
   /** IDs of the networks to join. Until this is set, the node stays in its current networks. */
   #wanted: ReadonlySet<string> | undefined;
-  /** The address of each device that this run of the agent has configured. */
+  /** Addresses of the devices that the agent has configured since it started, by device name. */
   readonly #configured = new Map<string, string>();
   /**
    * Whether the host is known to have no overlay devices, including devices left by a previous run
@@ -142,8 +145,8 @@ export class HostLinks implements AsyncDisposable {
   async #remove(device: string): Promise<void> {
     this.#configured.delete(device);
     await this.#options.leave(getEndpointId(device));
-    // `leave` normally deletes the device. The device still exists only if this run of the agent
-    // does not know its bridge.
+    // `leave` does not delete the device if the agent is not tracking the device's bridge, so
+    // delete it explicitly.
     await this.#options.kernel.run("ip", "link", "del", device).catch(ignoreFailure);
   }
 }

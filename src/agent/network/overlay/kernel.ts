@@ -175,8 +175,8 @@ export class KernelNetworkClient {
   }
 
   /**
-   * Passes bridged packets to iptables and enables forwarding. Without forwarding, newer kernels
-   * drop packets whose destination a rule has changed, even if they stay on their bridge.
+   * Enables bridge netfilter and IP forwarding. Without IP forwarding, newer kernels drop packets
+   * after DNAT, even if the new destination is on the same bridge.
    */
   async enableBalancing(): Promise<void> {
     const bridged = "/proc/sys/net/bridge/bridge-nf-call-iptables";

@@ -31,7 +31,7 @@ export interface LocalAddressesOptions {
  */
 export class LocalAddresses implements AddressSource {
   readonly #options: LocalAddressesOptions;
-  /** Network and address of each task that the runner has announced. */
+  /** Network and address of each task container that the task runner has registered. */
   readonly #tasks = new Set<string>();
   /** Network and address of each standalone container started during this run of the agent. */
   readonly #allocated = new Set<string>();

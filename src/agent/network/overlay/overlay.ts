@@ -53,9 +53,8 @@ import { VirtualAddresses } from "./virtual-addresses.ts";
 const SOCKET_DIRECTORY = "/run/docker/plugins";
 const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
 /**
- * Responses to serve while the agent is down. Docker Engine retries an unanswered plugin call for
- * 15 s, and stopping a container takes three calls. An error response lets the engine continue
- * immediately.
+ * Plugin responses that a standby server returns while the agent is down. Without a response,
+ * Docker Engine retries each call for 15 s, which would delay stopping a container by 45 s.
  */
 const OFFLINE_RESPONSES = {
   responses: { "/Plugin.Activate": JSON.stringify(ACTIVATED) },
@@ -92,8 +91,8 @@ export interface OverlaySource extends ClusterAddressAllocator {
  */
 export class Overlay {
   /**
-   * The overlay namespace, where containers reach this node at each network's gateway address. The
-   * source address identifies the container.
+   * Opens sockets in the overlay network namespace. Containers connect to these sockets at their
+   * network's gateway address, and are identified by their source address.
    */
   readonly network: Network = new NamespaceNetwork(namespacePath(OVERLAY_NAMESPACE));
   /** Path of the overlay network namespace file. */
@@ -127,7 +126,8 @@ export class Overlay {
     this.#kernel = new KernelNetworkClient(options.platform.processes);
     const { logger, processId } = options;
     const { clock } = options.platform;
-    // A VXLAN ID can be reused after its network is removed, so the latest entry applies.
+    // A VXLAN ID can be reused after its network is removed, so select the newest network with this
+    // ID.
     const findNetwork = (vxlanId: number) =>
       known.all().findLast((network) => network.vxlanId === vxlanId);
     this.#devices = new OverlayDevices({ kernel: this.#kernel, clock, processId, findNetwork });
@@ -170,8 +170,8 @@ export class Overlay {
   }
 
   /**
-   * Adopts existing devices and rules, and serves the engine's plugin calls. Rejects if this
-   * process cannot create overlay networks at all. Leftovers that cannot be repaired are only
+   * Adopts existing devices and rules, and starts serving Docker plugin requests. Rejects if this
+   * process cannot create overlay networks. A failure to repair an existing device or rule is only
    * logged.
    */
   static async open(scope: Scope, options: OverlayOptions): Promise<Overlay> {
@@ -208,7 +208,8 @@ export class Overlay {
       if (overlay.#known.all().length > 0) startStandbyServer({ path, ...OFFLINE_RESPONSES });
     });
     scope.use(server);
-    // Holding the socket proves that no other agent on this host manages the devices.
+    // Reconcile only after binding the plugin socket, which guarantees that no other agent on this
+    // host manages the devices.
     await Promise.all([overlay.#deviceReconciler.request(), overlay.#tunnelReconciler.request()]);
     await overlay.virtualAddresses.renew();
     return overlay;

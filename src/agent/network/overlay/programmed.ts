@@ -5,7 +5,8 @@ import { getBridgeName, getVxlanName, OVERLAY_NAMESPACE } from "./names.ts";
 import { getBackendAddresses } from "./service-rules.ts";
 
 /**
- * Reads a network's state from the kernel. Set `balances` if the kernel has rules for virtual IPs.
+ * Reads a network's state from the kernel. If `balances` is true, also reads the iptables rules for
+ * virtual IPs.
  */
 export async function readKernelNetworkState(
   kernel: KernelNetworkClient,

@@ -25,8 +25,8 @@ const SELF = "KVORUM-SELF";
 const UDP = "KVORUM-UDP";
 
 /**
- * No rule jumps to this chain. It uses every kernel feature that the other rules need, so that a
- * missing feature is detected early.
+ * A chain that is never executed. Its rules use every required kernel feature, so writing the chain
+ * reveals a missing feature early.
  */
 const TRIAL = "KVORUM-TRIAL";
 
@@ -97,8 +97,8 @@ export function buildVirtualAddresses(
 }
 
 /**
- * Builds an endpoint's virtual IP, which maps each port separately. A connection that no rule
- * matches reaches the bridge's own address and is refused.
+ * Builds the rules for an endpoint's virtual IP, with separate rules for each port. A connection
+ * that matches no rule is delivered to the bridge itself and is refused.
  */
 function buildEndpointAddress(
   { networkId, address, ports, isSticky }: TrafficEndpoint,
@@ -231,9 +231,9 @@ function buildRoundRobinRules(addresses: readonly string[], offset: number): rea
 }
 
 /**
- * Returns the conntrack zone for a service's UDP traffic. Conntrack pins an active UDP client to
- * its task even after the task is gone, so the service moves to a new zone whenever it loses a
- * task. Zone 0 means that it has never lost one.
+ * Returns the conntrack zone for a service's UDP traffic. Conntrack keeps sending a UDP client to
+ * the same task even after the task is gone, so the zone changes whenever a task is removed. The
+ * zone is 0 until the first removal.
  */
 function selectConntrackZone(
   zone: number,

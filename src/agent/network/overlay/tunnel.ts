@@ -93,8 +93,8 @@ export class Tunnel {
   }
 
   /**
-   * Repairs an open tunnel with the same key and peers, so that no server is needed. Resolves with
-   * whether anything had to change.
+   * Repairs an open tunnel from the current key and peer list, without contacting a server.
+   * Resolves to true if anything changed.
    */
   reconcile(): Promise<boolean> {
     return this.#queue.run(async () => {

@@ -29,8 +29,9 @@ export interface VirtualAddressesOptions {
 }
 
 /**
- * Balances connections to the virtual address of a service over its tasks, with iptables rules in
- * the overlay namespace. The rules outlive the agent, and its next run adopts them.
+ * Load-balances each service's virtual IP across the service's tasks, using iptables rules in the
+ * overlay namespace. The rules stay in place when the agent stops, and are adopted when it
+ * restarts.
  */
 export class VirtualAddresses implements AsyncDisposable {
   readonly #options: VirtualAddressesOptions;

@@ -2,7 +2,10 @@ import { ENDPOINT_DOMAIN, type TrafficService, type TrafficTask } from "../../..
 import type { VirtualAddresses } from "./interfaces.ts";
 
 const SERVICE_SUFFIX = `.svc.${ENDPOINT_DOMAIN}`;
-/** Matches `10-0-0-1.NAMESPACE.pod.cluster.local`, which spells out an address. */
+/**
+ * Matches a pod DNS name that encodes an IP address, such as
+ * `10-0-0-1.NAMESPACE.pod.cluster.local`.
+ */
 const ADDRESS_NAME = /^(\d{1,3}(?:-\d{1,3}){3})\.[^.]+\.pod\./;
 
 /** The records of one name in the cluster's domain. */
@@ -29,7 +32,10 @@ export class EndpointNames {
     this.#virtualAddresses = virtualAddresses;
   }
 
-  /** Replaces one version of a routing table entry with the next. Ignores services. */
+  /**
+   * Updates the name index after a routing table entry changes. Only endpoints are indexed, not
+   * Swarm services.
+   */
   update(before: TrafficService | undefined, after: TrafficService | undefined): void {
     // A new endpoint may already have taken over the name.
     if (before !== undefined && this.#byName.get(before.name.toLowerCase()) === before)
@@ -38,8 +44,8 @@ export class EndpointNames {
   }
 
   /**
-   * The ID of the network that all endpoints share. The list is empty if there are no endpoints or
-   * they have no network.
+   * A list that contains the ID of the network shared by all endpoints, or an empty list if there
+   * is no such network.
    */
   get networkIds(): readonly string[] {
     const [first] = this.#byName.values();

@@ -93,7 +93,10 @@ export function getRouteBackends(service: TrafficService, port: number): readonl
   return [...mapped, ...direct];
 }
 
-/** Returns the network through which to reach a port that a service does not publish. */
+/**
+ * Returns the ID of the overlay network that the ingress proxy must join to reach a service's port.
+ * Returns `undefined` for an endpoint or a published port.
+ */
 function findRouteNetwork(
   { endpoint, ports, virtualIps, tasks }: TrafficService,
   port: number,

@@ -31,8 +31,8 @@ export class KernelDrain implements Disposable {
   readonly #abort = new AbortController();
   #chains: PortChains = new Map();
   /**
-   * Whether flows may point to a removed task. Initially true, because a killed agent may have left
-   * such flows.
+   * Whether conntrack entries may still point to a removed task. Initially true, because a previous
+   * agent process may have been killed before it deleted such entries.
    */
   #isStale = true;
   #isWatching = false;
@@ -94,8 +94,8 @@ export class KernelDrain implements Disposable {
   }
 
   async #sweep(conntrack: NonNullable<KernelDrainOptions["conntrack"]>): Promise<void> {
-    // Take a snapshot: a task removed during the listing may have connections that the listing
-    // misses.
+    // Copy the set of draining tasks before listing the flows. The listing may miss connections of
+    // a task that starts draining in the meantime.
     const draining = [...this.#draining];
     const orphans = (await conntrack.flows(this.#family)).filter((flow) => !this.#isRouted(flow));
     for (const flow of orphans) if (!flow.isAccepted) await conntrack.release(this.#family, flow);

@@ -11,7 +11,10 @@ export interface KernelForwarderOptions {
   readonly network: Network;
   readonly processes: Processes;
   readonly logger: Logger;
-  /** Fail if the `conntrack` tool is missing, because requests can be lost without it. */
+  /**
+   * Whether `open` fails if the `conntrack` tool is missing. Without the tool, requests can be lost
+   * when a task is removed.
+   */
   readonly needsConntrack?: boolean;
 }
 
@@ -43,9 +46,9 @@ export class KernelForwarder implements Disposable {
   }
 
   /**
-   * Opens the kernel path for every supported IP version. Rejects with `unavailable` if there is
-   * none or the process lacks the privileges. Rules left by a killed agent stay in effect until the
-   * first update.
+   * Sets up iptables forwarding for every supported IP version. Rejects with `unavailable` if no IP
+   * version is supported or the process lacks the privileges. Rules left by a killed agent stay in
+   * effect until the first update.
    */
   static async open(options: KernelForwarderOptions): Promise<KernelForwarder> {
     const conntrack = await Conntrack.open(options.processes);

@@ -151,8 +151,8 @@ export function resolveContainerBackends(
  */
 export function buildKernelRules(ports: PortChains, version: IpFamily["version"]): RuleSet {
   const nat = new Map<string, readonly string[]>();
-  // Local containers go through the agent, because a bridge does not send a packet back out of the
-  // port it arrived on.
+  // Skip DNAT for traffic from local containers, so that the agent proxies it. A bridge does not
+  // send a packet back out of the port on which the packet arrived.
   const dispatch = ["-i docker+ -j RETURN"];
   for (const [name, { protocol, port, backends, isLocal }] of ports) {
     const targets = backends.filter((backend) => hasIpVersion(backend, version));

@@ -23,7 +23,10 @@ import { PROBE_TIMEOUT_MS } from "./limits.ts";
  */
 const PROBE_PORT = 1;
 
-/** The rules of published ports for one IP version. Methods reject with `unavailable`. */
+/**
+ * Manages the iptables rules of published ports for one IP version. Methods reject with
+ * `unavailable` on failure.
+ */
 export class PublishedPortRules {
   readonly family: IpFamily;
   readonly #processes: Processes;

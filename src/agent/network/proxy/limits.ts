@@ -39,9 +39,9 @@ export const ROUTING_QUERY_WAIT_MS = 10_000;
 export const ROUTING_QUERY_DRAINING_WAIT_MS = 50;
 export const ROUTING_QUERY_PORT_ERROR_WAIT_MS = 1_000;
 /**
- * After applying routing changes, the next query is delayed by this multiple of the time they took
- * to apply, up to `ROUTING_THROTTLE_MAX_MS`. This limits CPU use while thousands of tasks start,
- * because each update costs time proportional to the service's task count.
+ * After applying routing changes, the agent delays its next query by this factor times the duration
+ * of the update, up to `ROUTING_THROTTLE_MAX_MS`. This limits CPU use while thousands of tasks
+ * start.
  */
 export const ROUTING_THROTTLE_FACTOR = 30;
 export const ROUTING_THROTTLE_MAX_MS = 100;
@@ -73,7 +73,8 @@ export const MAX_PENDING_DATAGRAMS = 16;
 /** Interval for polling conntrack while a task drains. */
 export const CONNTRACK_POLL_MS = 200;
 /**
- * Fixed drain period for when `conntrack` is missing and the kernel's connections cannot be listed.
+ * Fixed drain period that applies if the `conntrack` tool is missing, since open connections cannot
+ * be listed without it.
  */
 export const KERNEL_DRAIN_MS = 2_000;
 /** Timeout of the loopback connection that tests kernel forwarding. */

@@ -29,7 +29,7 @@ export class ForwardingPathSelector implements AsyncDisposable {
    * are left unchanged.
    */
   #routes: readonly KernelRoute[] | undefined;
-  /** Why the kernel path could not be opened at the last attempt. */
+  /** The error message from the last failed attempt to set up iptables forwarding. */
   #unavailable: string | undefined;
   #leftoversRemoved = false;
 
@@ -49,7 +49,10 @@ export class ForwardingPathSelector implements AsyncDisposable {
     return this.#kernel?.busy ?? [];
   }
 
-  /** Returns the forwarding path for a service without labels. */
+  /**
+   * Returns whether the agent or the kernel forwards a service's published ports, unless the
+   * service's labels override the choice.
+   */
   async getDefaultPath(): Promise<"agent" | "kernel"> {
     if (this.#options.path !== "kernel") return "agent";
     if (this.#kernel === undefined) await this.#reconciler.request();
@@ -57,8 +60,8 @@ export class ForwardingPathSelector implements AsyncDisposable {
   }
 
   /**
-   * Resolves once the kernel's routes are written. The kernel path is probed when a port first
-   * needs it.
+   * Sets the routes that the kernel forwards, and resolves once the iptables rules are written.
+   * Kernel support is tested when a port first needs it.
    */
   update(routes: (only: "all" | "local") => readonly KernelRoute[]): Promise<void> {
     const { path } = this.#options;

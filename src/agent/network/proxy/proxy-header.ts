@@ -41,8 +41,8 @@ export function buildProxyHeader(version: ProxyProtocol, ends: ConnectionEndpoin
 }
 
 /**
- * Returns an address as the protocol requires it: without the zone of a link-local address, and
- * with an IPv4-mapped address such as `::ffff:10.0.0.1` as IPv4.
+ * Normalizes an address for the PROXY protocol. Removes the IPv6 zone ID, and converts an
+ * IPv4-mapped address such as `::ffff:10.0.0.1` to IPv4.
  */
 function normalizeHost(host: string): string {
   const mapped = /^::ffff:([\d.]+)$/i.exec(host)?.[1];

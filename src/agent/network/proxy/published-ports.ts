@@ -106,8 +106,8 @@ export class PublishedPorts implements AsyncDisposable {
   }
 
   /**
-   * Assigns to endpoints the ports that no service or ingress listener uses. The cluster does not
-   * allocate endpoint ports, so several endpoints may request the same port.
+   * Opens the ports that endpoints request, except for ports that a service or the ingress proxy
+   * uses. If several endpoints request the same port, the oldest endpoint gets it.
    */
   #updateEndpoints(nodeId: string, reserved: readonly number[]): void {
     const taken = new Set(reserved.map((port) => `${port}/tcp`));

@@ -27,8 +27,8 @@ export class ServiceNames {
   readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
   readonly #services = new Map<string, TrafficService>();
   /**
-   * Maps each DNS name to the IDs of the services that use it. Each ID has a count of how often the
-   * service and its tasks use the name.
+   * Maps each DNS name to the IDs of the services that use it, with a reference count for each
+   * service.
    */
   readonly #byName = new Map<string, Map<string, number>>();
   /** Network IDs of each local container, keyed by each of its addresses. */
@@ -133,7 +133,8 @@ export class ServiceNames {
         !listNetworkIds(service).some((network) => networks.includes(network))
       )
         continue;
-      // Pods find each other only through Services, which belong to a namespace.
+      // Skip services that run pods. A pod must reach other pods through a namespaced Kubernetes
+      // Service.
       if (isPodSearch && service.runsPods) continue;
       isKnown = true;
       const nameQuery = { networks, name: plain, isService: service.name.toLowerCase() === plain };

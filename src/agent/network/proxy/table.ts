@@ -16,8 +16,8 @@ export class RoutingTable {
   readonly endpointNames: EndpointNames;
   readonly #services = new Map<string, TrafficService>();
   /**
-   * Maps the ID of each task that receives new connections to the number of routing table entries
-   * that contain the task.
+   * Reference counts of the tasks that receive new connections, by task ID. A task can appear in
+   * several routing table entries.
    */
   readonly #tasks = new Map<string, number>();
 

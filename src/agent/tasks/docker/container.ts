@@ -94,7 +94,8 @@ export function buildTaskSandboxConfig(
       ...getObjectField(base, "HostConfig"),
       ...namespaces?.HostConfig,
       IpcMode: task.spec.IpcMode ?? "shareable",
-      // The first process of a shared PID namespace must reap orphans.
+      // If the containers share a PID namespace, run an init process as PID 1 to reap orphaned
+      // processes.
       Init: task.spec.PidMode === "task",
       Mounts: mounts,
     },

@@ -380,8 +380,8 @@ export class EngineDriver implements TaskDriver {
 const START_FAILED = "starting container failed: ";
 
 /**
- * Returns the state of a container that was removed externally, using the exit code from its event
- * or else assuming that it was killed.
+ * Returns the state of a container that was removed externally. The exit code comes from the
+ * container's `die` event, and defaults to `KILLED_EXIT_CODE`.
  */
 function inspectRemoved(
   error: unknown,

@@ -22,10 +22,10 @@ export interface FormerNodeCleanerOptions {
  * Removes the containers that this agent ran under an earlier node ID, for example before its data
  * directory was emptied.
  *
- * Several agents may share one engine, and containers cannot carry an owner label because their
- * labels must match Swarm's. Each agent therefore records its node IDs in the tmpfs that holds task
- * secrets, outside the data directory. A reboot erases these records, but also stops the
- * containers.
+ * Several agents may share one Docker Engine, so each agent must know which node IDs were its own.
+ * Container labels cannot store the owner, because they must match Swarm's. The agent therefore
+ * records its node IDs on the tmpfs that holds task secrets. A reboot erases these records, which
+ * is harmless because it also stops the containers.
  */
 export class FormerNodeCleaner {
   readonly #options: FormerNodeCleanerOptions;
@@ -53,7 +53,7 @@ export class FormerNodeCleaner {
     return this.#removal;
   }
 
-  /** Records that the current node belongs to this agent. */
+  /** Records this agent as the owner of the current node ID. */
   async recordOwner(): Promise<void> {
     const { platform, nodeId, owner } = this.#options;
     const directory = await this.#getNodeDirectory(nodeId);

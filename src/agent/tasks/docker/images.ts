@@ -49,10 +49,11 @@ export class ImagePuller {
   }
 
   /**
-   * Pulls an image according to its pull policy. If no policy is set, pulls the image unless the
-   * engine already has its digest, and uses the local image if the pull fails or the registry does
-   * not respond. Returns the pull error if there is no local image. Rejects with `TaskError` if the
-   * policy cannot be met. Also rejects on transient errors and when the signal is aborted.
+   * Pulls an image according to its pull policy. Without a policy, the pull is skipped for a digest
+   * that is already local, and a failed pull falls back to the local image.
+   *
+   * Returns the pull error if there is no local image. Rejects with `TaskError` if the policy
+   * cannot be met. Also rejects on transient errors and when the signal is aborted.
    */
   async pullFor(
     task: TaskRow,

@@ -97,7 +97,8 @@ class TerminalReader {
     this.#rest = all.subarray(begin);
     if (this.#rest.length > MAX_TERMINAL_LINE_BYTES) {
       frames.push({ stream: 1, payload: this.#rest });
-      // The remainder becomes a line of its own, with the same timestamp.
+      // Keep the timestamp prefix, so that the rest of the long line is emitted as a new line with
+      // the same timestamp.
       const timestampEnd = this.#rest.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE) + 1;
       this.#rest = this.#rest.subarray(0, timestampEnd);
     }

@@ -41,7 +41,10 @@ export class ContainerMounts {
     this.guard = new SubpathGuard(options.engine, options.pausedList);
   }
 
-  /** Returns the volume mounts whose subpath must be checked through a sandbox. */
+  /**
+   * Returns the volume mounts that have a subpath, or an empty list if Docker Engine supports
+   * subpaths natively. The agent must emulate these mounts.
+   */
   async listEmulated({ Mounts = [] }: ContainerSpec): Promise<readonly Mount[]> {
     const mounts = Mounts.filter((mount) => mount.Type === "volume" && getSubpath(mount) !== "");
     return mounts.length === 0 || (await this.#options.engine.supports(SINCE.subpath))
@@ -49,7 +52,10 @@ export class ContainerMounts {
       : mounts;
   }
 
-  /** Creates the sources that must exist beforehand. Templates must already be expanded. */
+  /**
+   * Creates any mount sources that must exist before the container is created, and returns the
+   * mounts for `HostConfig`. Templates in `spec` must already be expanded.
+   */
   async prepare(work: TaskAssignment, spec: ContainerSpec): Promise<HostMounts> {
     const { engine } = this.#options;
     const mounts: Mount[] = [];
@@ -154,7 +160,10 @@ export function toJson(mount: Mount): JsonObject {
   return JSON.parse(JSON.stringify(mount)) as JsonObject;
 }
 
-/** Returns the mount as a mount of an engine volume, or `undefined` if it is of another kind. */
+/**
+ * Converts a mount to a Docker volume mount. Returns `undefined` if the mount is not backed by a
+ * Docker volume.
+ */
 function toVolumeMount(work: TaskAssignment, mount: Mount): Mount | undefined {
   if (mount.Type !== "task") return mount.Type === "volume" ? mount : undefined;
   const volume = findTaskVolume(work, mount);

@@ -270,7 +270,10 @@ export class EngineNetworks {
     return listed;
   }
 
-  /** Looks the network up on the engine each time, since it may have been removed there. */
+  /**
+   * Finds or creates the network in Docker Engine. The result is not cached, because the network
+   * may be removed externally.
+   */
   #ensure(network: NetworkRow): Promise<LocalNetwork> {
     const { id } = network;
     const ensure = async (): Promise<LocalNetwork> => {
@@ -285,8 +288,8 @@ export class EngineNetworks {
   }
 
   /**
-   * Finds the network in Docker Engine. If it was created as a fallback bridge but should now use
-   * another driver, removes it, unless a container is using it.
+   * Finds the network in Docker Engine. An unused fallback bridge is removed if the network should
+   * now use another driver.
    */
   async #find({ id, spec }: NetworkRow): Promise<LocalNetwork | undefined> {
     const [found] = await this.#list(`${LABEL_NETWORK}=${id}`);
@@ -320,14 +323,14 @@ export class EngineNetworks {
         (this.#used ?? this.#localNames).has(id)
       )
         continue;
-      // Fails while a container uses the network.
+      // Docker Engine rejects this request while a container uses the network.
       await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` });
     }
   }
 
   /**
-   * Rejects with `unavailable`, so that the step is retried, while a deleted network of this name
-   * still has task containers. These are being removed, and the name is free afterwards.
+   * Rejects with `unavailable` if task containers still use a deleted network with the same name.
+   * The caller retries, and the name becomes free once those containers are removed.
    */
   async #checkNameReleased(name: string): Promise<void> {
     if (!(await this.#list(LABEL_NETWORK)).some(({ Name }) => Name === name)) return;

@@ -26,7 +26,8 @@ export async function findTaskId(
       ? undefined
       : taskId;
   } catch (error) {
-    // Without its image, the container cannot be identified as a task, so it is ignored.
+    // If the image was deleted, there is no way to tell whether the task label came from the image.
+    // Ignore the container.
     if (error instanceof DockerApiError && error.status === 404) return undefined;
     throw error;
   }

@@ -54,7 +54,7 @@ export function buildSecurityOptions({ Privileges }: ContainerSpec): readonly st
   return options.length === 0 ? undefined : options;
 }
 
-/** Reports whether `resolveUser` depends on the image. */
+/** Reports whether the image's default user is needed to determine the container's user. */
 export function needsImageUser({ User = "", RunAsNonRoot }: ContainerSpec): boolean {
   return User.startsWith(":") || (User === "" && RunAsNonRoot === true);
 }

@@ -22,14 +22,17 @@ export interface SandboxOptions {
   readonly logger: Logger;
   readonly nodeId: string;
   readonly watch: ContainerWatch;
-  /** Number of spare sandboxes to keep ready. */
+  /**
+   * Number of idle sandboxes (pause containers that hold a network namespace) to create in advance.
+   */
   readonly spareSandboxes: number;
 }
 
 const IMAGE = { repo: "kvorum-sandbox", tag: "1" } as const;
 
 /**
- * Returns whether a task can use a sandbox, which requires that it has no custom network settings.
+ * Reports whether a task can join a pre-created network sandbox. Only tasks without custom network
+ * settings can.
  */
 export function canUseSandbox(
   { networks, ports, spec }: TaskRow,
@@ -73,7 +76,10 @@ export class SandboxPool {
     scope.spawn("sandboxes", () => this.#maintenance);
   }
 
-  /** Assigns a running sandbox to a task and returns its ID, or `undefined` if none is spare. */
+  /**
+   * Assigns a running sandbox from the pool to a task and returns the sandbox's ID. Returns
+   * `undefined` if the pool is empty.
+   */
   async take(taskId: string): Promise<string | undefined> {
     for (;;) {
       const id = this.#assigned.get(taskId) ?? this.#spare.pop();
@@ -86,8 +92,8 @@ export class SandboxPool {
   }
 
   /**
-   * Records the sandbox of an existing container, which a previous run of the agent may have
-   * assigned.
+   * Records that a task's existing container already uses this sandbox, for example after an agent
+   * restart.
    */
   adopt(taskId: string, id: string): void {
     this.#assigned.set(taskId, id);
@@ -167,8 +173,8 @@ export class SandboxPool {
   }
 
   /**
-   * Removes or creates one sandbox, so that a new task waits for at most one operation. Returns
-   * `false` if there was nothing to do.
+   * Performs one pool maintenance step, which removes or creates a single sandbox. Steps are small
+   * so that they do not delay new tasks. Returns `false` if there was nothing to do.
    */
   async #step(signal: AbortSignal): Promise<boolean> {
     const { watch, spareSandboxes } = this.#options;

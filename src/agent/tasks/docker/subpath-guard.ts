@@ -27,7 +27,10 @@ export class SubpathGuard {
   readonly #list: PausedList;
   readonly #unguardedStarts = new Set<Promise<unknown>>();
   #guardedStart: Promise<unknown> = Promise.resolve();
-  /** Initially true, since the previous agent may have crashed during a start. */
+  /**
+   * Whether containers may have been left paused. Initially true, because the previous agent
+   * process may have crashed before resuming them.
+   */
   #mayHavePaused = true;
 
   constructor(engine: Engine, list: PausedList) {
@@ -36,8 +39,8 @@ export class SubpathGuard {
   }
 
   /**
-   * Runs `start` while the containers that can modify the subpaths are paused and no other task
-   * container starts. Starts without subpaths run concurrently.
+   * Calls `start` to start a container. If the container mounts subpaths, the call runs
+   * exclusively, and all containers that could modify those subpaths are paused until it finishes.
    */
   async run(subpaths: readonly BoundSubpath[], start: () => Promise<unknown>): Promise<void> {
     if (subpaths.length > 0) return this.#runExclusively(() => this.#whilePaused(subpaths, start));

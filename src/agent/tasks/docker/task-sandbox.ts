@@ -27,7 +27,10 @@ export interface TaskSandboxOptions {
   readonly mounts: ContainerMounts;
   readonly files: TaskFiles;
   node(): Promise<NodeDescription>;
-  /** Resolves once no container of an earlier node ID holds ports, addresses or volumes. */
+  /**
+   * Removes the containers that this agent ran under an earlier node ID, to free their ports,
+   * addresses and volumes.
+   */
   removeLeftovers(): Promise<void>;
 }
 

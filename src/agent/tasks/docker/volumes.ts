@@ -46,7 +46,7 @@ export function getVolumeSettings(
   };
 }
 
-/** Manages the engine's volumes behind scratch and persistent task volumes. */
+/** Manages the Docker volumes that back the scratch and persistent volumes of tasks. */
 export class EngineVolumes {
   readonly #engine: Engine;
   readonly #watch: ContainerWatch;
@@ -103,7 +103,7 @@ export class EngineVolumes {
   async #listScratch(label: string): Promise<readonly JsonObject[]> {
     const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#nodeId}`, label] });
     const call = { method: "GET", path: `/volumes?filters=${encodeURIComponent(filters)}` };
-    // A socket proxy may forbid volumes, in which case there are none.
+    // A Docker socket proxy may forbid the volumes API. Treat a 403 response as an empty list.
     const listed = await withTaskError(() => this.#engine.object(call), { ignoredStatuses: [403] });
     const volumes = listed?.["Volumes"];
     return isJsonArray(volumes) ? volumes.filter(isJsonObject) : [];

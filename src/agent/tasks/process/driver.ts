@@ -80,8 +80,8 @@ export class ProcessDriver implements TaskDriver {
     const options = getUnsupportedProcessOptions(spec).join(", ");
     if (options === "") return;
     if (isSupervised(spec)) throw new TaskError(`a process does not support ${options}`);
-    // The API now rejects these options, but only warn here so that services created by an earlier
-    // version keep running.
+    // Log a warning instead of failing. The API rejects these options, but services created by an
+    // earlier version may have them and must keep running.
     this.#options.logger.warn("Ignoring options that do not apply to a process", {
       task: id,
       options,

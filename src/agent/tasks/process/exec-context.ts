@@ -34,8 +34,9 @@ export interface ExecContext extends ProcessContext {
 }
 
 /**
- * Expands a process's spec and builds its context. `ownPorts` are the ports of a task that is a
- * single process. Throws `TaskError` if required data is missing or the user is not allowed.
+ * Expands a process's spec and builds its execution context. `ownPorts` lists the task's ports if
+ * the task consists of a single process. Throws `TaskError` if required data is missing or the user
+ * is not allowed.
  */
 export async function buildExecContext(
   work: TaskAssignment,

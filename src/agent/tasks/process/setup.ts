@@ -17,8 +17,8 @@ export async function writePayloads(
   await taskFiles.createDirectory(id, { uid: -1, gid: -1 });
   const unowned = await taskFiles.write(work, expansion, getPayloadPath, id);
   for (const { kind, name, uid, gid } of unowned) {
-    // Accept a UID or GID of 0, which is the default. With a non-root agent, the process runs as
-    // the agent's user, who owns the file.
+    // Accept the default UID and GID of 0 even though chown failed. A non-root agent runs the
+    // process as its own user, which already owns the file.
     const { fixedOwner } = taskFiles;
     if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
       throw new TaskError(

@@ -42,8 +42,9 @@ export async function connectToPort(
 }
 
 /**
- * Connects from inside the container's network namespace, which also reaches programs that listen
- * on loopback. An agent that cannot enter the namespace uses the container's address.
+ * Connects to a port from inside the container's network namespace, so that loopback listeners are
+ * reachable too. If the agent cannot enter the namespace, it connects to the container's IP
+ * address.
  */
 async function dialContainer(
   { engine, dockerName }: ContainerTarget,

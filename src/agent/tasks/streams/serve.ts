@@ -23,7 +23,7 @@ import {
 const NEWLINE = Buffer.from("\n");
 const NEW_OUTPUT = { stdout: true, stderr: true, tail: 0, sinceMs: 0, untilMs: 0, follow: true };
 
-/** Access to the task that a stream is for. */
+/** Provides the container and the logs of the task that a stream request targets. */
 export interface StreamSource {
   readonly clock: Clock;
   /** Throws if the requested container is not running. */

@@ -21,7 +21,10 @@ export type StreamTarget = (ContainerTarget | ProcessTarget) & {
   readonly spec: ContainerSpec;
 };
 
-/** A started action. It releases its resources when the stream's signal aborts. */
+/**
+ * A running stream operation, such as exec, attach or port forwarding. It releases its resources
+ * when the stream's signal aborts.
+ */
 export interface StreamSession {
   /** Absent if the action takes no input. */
   readonly input?: Writable | undefined;

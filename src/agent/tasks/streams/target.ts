@@ -17,7 +17,7 @@ export interface TargetOptions {
   readonly processes: (ExecContextOptions & { readonly sandboxes: SandboxDriver }) | undefined;
 }
 
-/** One of a local task's containers. The task has its latest status. */
+/** A container of a local task. `task.status` holds the task's latest status. */
 export interface TargetContainer extends Pick<TaskAssignment, "task" | "assigned"> {
   readonly spec: ContainerSpec;
   /** `undefined` for a process. */
@@ -59,7 +59,10 @@ function isRunning({ status }: TaskRow, spec: ContainerSpec): boolean {
   return own === undefined || own.state === "running";
 }
 
-/** Returns the assignment that started a process, or `undefined` if its sandbox has ended. */
+/**
+ * Rebuilds the task assignment with which a process was started. Returns `undefined` if the task's
+ * sandbox no longer exists.
+ */
 async function buildProcessWork(
   { task, assigned, spec }: TargetContainer,
   { node, sandboxes }: { readonly node: NodeIdentity; readonly sandboxes: SandboxDriver },

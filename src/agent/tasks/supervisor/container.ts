@@ -29,7 +29,7 @@ import type { ContainerRecord } from "./record.ts";
  */
 export type ContainerRole = "init" | "background" | "regular";
 
-/** What a container needs from its task. */
+/** The operations and settings that the task supervisor provides to each container supervisor. */
 export interface ContainerHost extends ActionDependencies {
   readonly driver: TaskDriver;
   readonly restart: TaskSpec["ContainerRestart"];
@@ -74,7 +74,10 @@ export class ContainerSupervisor {
     return { status: this.#status, shortRuns: this.#shortRuns };
   }
 
-  /** The run that is in progress or, while the container waits, the next one. */
+  /**
+   * The assignment for the container's current run, or for its next run if the container is waiting
+   * to start.
+   */
   get work(): RunAssignment {
     const { state, restarts, lastExit } = this.#status;
     return this.#getWork(state === "waiting" && lastExit !== undefined ? restarts + 1 : restarts);
@@ -90,7 +93,10 @@ export class ContainerSupervisor {
     this.#update({ state: "waiting", reason, message, started: false, ready: false });
   }
 
-  /** Resolves when the container has exited and will not restart. Resumes after an interruption. */
+  /**
+   * Runs the container until it has exited and will not restart. After an abort, another call
+   * continues from the current state.
+   */
   async run(signal: AbortSignal): Promise<void> {
     while (this.#status.state !== "exited") {
       signal.throwIfAborted();
@@ -171,7 +177,8 @@ export class ContainerSupervisor {
       if (this.#update(fields)) void this.#host.save();
     };
     const onReadiness = (failure: string | undefined): void => {
-      // Report only the first failure, since its text may differ with every attempt.
+      // Report only the first of consecutive readiness failures. The message may differ on each
+      // attempt, which would cause a status update every time.
       if (failure !== undefined && this.#status.message !== undefined) return;
       const message = failure && `readiness probe failed: ${failure}`;
       saveUpdate({ ready: failure === undefined, message });

@@ -40,8 +40,8 @@ const SANDBOX_LOST = "the sandbox that held its network has ended";
 class SandboxLostError extends KvorumError {}
 
 /**
- * Runs the containers of one task in a shared sandbox. Supervision is a loop that resumes from the
- * task's record, so that every interruption is handled like a restart of the agent.
+ * Runs the containers of one task in a shared sandbox. After any interruption, including an agent
+ * restart, the supervision loop resumes from the task's persisted record.
  */
 export class TaskSupervisor implements TaskLifecycle {
   readonly #options: SupervisorOptions;
@@ -190,8 +190,8 @@ export class TaskSupervisor implements TaskLifecycle {
   }
 
   /**
-   * Stops the containers of a sandbox that has ended, as after a reboot. Returns whether the task
-   * starts over, beginning with its init containers.
+   * Stops the task's containers after their sandbox was lost, for example in a reboot. Returns true
+   * if the task should restart, beginning with its init containers.
    */
   async #abandonSandbox(): Promise<boolean> {
     const { clock, driver } = this.#options;
@@ -316,7 +316,10 @@ export class TaskSupervisor implements TaskLifecycle {
     await this.#save();
   }
 
-  /** Returns the container that has ended the task. A failed one takes precedence. */
+  /**
+   * Returns the container whose exit ended the task. If several have exited, prefers one that
+   * failed.
+   */
   #findCause(): ContainerSupervisor | undefined {
     const exited = this.#containers.filter(({ status }) => status.state === "exited");
     return (

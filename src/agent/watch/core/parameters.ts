@@ -78,7 +78,8 @@ function goSyntax(value: JsonValue): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (value === null) return "interface {}(nil)";
   if (typeof value !== "object") return String(value);
-  // Consul unwraps single-element lists first.
+  // Format a single-element list as its element, because Consul unwraps such lists before
+  // formatting them.
   if (isJsonArray(value))
     return value.length === 1
       ? goSyntax(value[0] ?? null)

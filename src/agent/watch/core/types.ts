@@ -38,8 +38,8 @@ export type WatchEvent =
   | { readonly kind: "waited" };
 
 /**
- * An action that the state machine asks its caller to perform. The result of a step's last action
- * becomes the next event.
+ * An action that the state machine returns for its caller to perform. The caller performs the
+ * actions in order, and passes the last action's result back as the next event.
  */
 export type WatchEffect =
   /** Run the query, without blocking if `index` is `undefined`. */

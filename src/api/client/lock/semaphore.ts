@@ -25,8 +25,9 @@ interface SemaphoreState {
 }
 
 /**
- * A semaphore under a key prefix, following Consul's recipe. Each contender locks its own key with
- * its session, then claims a slot in `PREFIX/.lock` with check-and-set.
+ * A distributed semaphore that follows Consul's recipe. Each client locks its own key under the
+ * prefix with its session, and then adds itself to the holders in `PREFIX/.lock` with
+ * check-and-set.
  */
 export class Semaphore implements DistributedLock {
   readonly #prefix: string;

@@ -17,7 +17,7 @@ import { inlineServiceFiles, readDotEnv, readVariables } from "./environment.ts"
 import type { ProjectFiles } from "./files.ts";
 import { mergeMappings } from "./merge.ts";
 
-/** The main project, or one that it includes. */
+/** The context for loading the main project or an included project. */
 interface Unit {
   /** The directory against which relative paths are resolved. */
   readonly directory: string;
@@ -97,7 +97,8 @@ export class DocumentLoader {
       const interpolated = interpolateTree(tree, unit.scope);
       context.budget.spendOn(interpolated, tree.at);
       const document = composeFileSchema(interpolated, context);
-      // docker stack reads env files before it merges files, and docker compose afterwards.
+      // docker stack reads env files before it merges Compose files, whereas docker compose reads
+      // them after merging.
       const inline = (_key: string, service: ComposeService): Promise<ComposeService> =>
         inlineServiceFiles(service, this.#files, unit.scope, "stack");
       documents.push(this.#dialect === "stack" ? await mapServices(document, inline) : document);

@@ -12,7 +12,7 @@ export const STDIN_PATH = "-";
 /** Placeholder location for errors that do not come from a file, such as an invalid flag. */
 export const NO_LOCATION: Location = { file: "", line: 0, path: "" };
 
-/** Number of bytes of text that cost one value of the `ExpansionBudget` to parse. */
+/** Parsing a file deducts one value from the `ExpansionBudget` for every this many bytes. */
 const PARSED_BYTES_PER_VALUE = 2;
 
 /** The interface through which the loader accesses the file system and the environment. */
@@ -21,8 +21,8 @@ export interface ComposeHost {
   readonly workingDirectory: string;
   readonly env: Variables;
   /**
-   * Whether the files were sent to an agent. Their directory then exists on no machine, and stricter
-   * size limits apply.
+   * True if the files were uploaded to an agent. An uploaded project has no directory on disk, and
+   * stricter size limits apply to it.
    */
   readonly isUpload?: boolean;
   /**

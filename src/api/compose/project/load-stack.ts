@@ -78,8 +78,8 @@ function createStackScope(
 }
 
 /**
- * Returns the stack's warnings. Adds a warning for each difference from docker compose that no
- * existing warning covers.
+ * Returns the stack's warnings, plus a warning for each setting that docker compose would interpret
+ * differently. Differences that already have a warning are skipped.
  */
 function addDifferences(stack: Project, compose: Project | undefined): readonly Diagnostic[] {
   const diagnostics = new Diagnostics();

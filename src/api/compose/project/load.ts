@@ -21,7 +21,7 @@ import { reportInvalidImage, validateDocument } from "./validate.ts";
 /** A valid, merged and interpolated set of Compose files. */
 export interface Project extends ProjectSource {
   readonly dialect: Dialect;
-  /** Has only the services that the active profiles enable. */
+  /** The merged document. It contains only the services that the active profiles enable. */
   readonly document: ComposeDocument;
   readonly allServices: Services;
   readonly warnings: readonly Diagnostic[];

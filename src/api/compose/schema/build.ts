@@ -20,7 +20,10 @@ import { extraHostsValue, ulimitsValue } from "./service-values.ts";
 
 const NOT_PASSED = "build the image with docker build to use it";
 
-/** Reads a directory, or a URL that the builder fetches itself. */
+/**
+ * Reads a build context, which is a local directory or a URL. A directory is made absolute, and a
+ * URL is left for the builder to fetch.
+ */
 const contextValue = parseWith((text, { resolvePath }) =>
   /^([a-z-]+:\/\/|git@|github\.com\/)/.test(text) ? text : resolvePath(text),
 );

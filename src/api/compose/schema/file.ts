@@ -16,7 +16,7 @@ import { SERVICE_FIELDS, serviceSchema } from "./service.ts";
 
 const RESOURCE_FIELDS = {
   name: stringValue,
-  /** `true`, or the legacy form with a nested `name`. */
+  /** `external` is either a boolean or, in the legacy syntax, a mapping with a `name`. */
   external: shortOrLong<{ readonly name?: string } | boolean>(
     booleanValue,
     structOf({ name: stringValue }),

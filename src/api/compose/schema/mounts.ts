@@ -22,7 +22,10 @@ import {
 } from "./scalars.ts";
 
 const PROPAGATIONS = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
-/** Options of the short syntax that select the default, or apply only to Docker Desktop. */
+/**
+ * Short-syntax mount options that can be ignored, because they are the default or apply only to
+ * Docker Desktop.
+ */
 const NEUTRAL_OPTIONS = ["", "rw", "consistent", "cached", "delegated", "default"];
 
 const longMount = withRequired(
@@ -96,7 +99,8 @@ export const mountValue: Reader<ComposeMount> = (value, context) => {
   const target = context.dialect === "stack" ? mount.target : posix.resolve("/", mount.target);
   if (type !== "bind") return { ...mount, type, target };
   if (source === "") throw createComposeError(value.at, "a bind mount requires a source");
-  // An upload has no directory on a node. Its relative sources stay relative and are refused later.
+  // An uploaded project has no directory to resolve relative sources against. Leave them unchanged,
+  // so that validation rejects them later.
   const isFinal = context.isUpload || (context.dialect === "compose" && source.startsWith("/"));
   return { ...mount, target, source: isFinal ? source : context.resolvePath(source) };
 };

@@ -23,9 +23,9 @@ export interface ReadContext {
 export type Reader<T> = (value: YamlValue, context: ReadContext) => T;
 export type ReaderResult<R> = R extends Reader<infer T> ? T : never;
 
-/** A key that is not applied in some dialects. */
+/** A key that is ignored or rejected in Compose projects, in stacks, or in both. */
 interface LimitedField<T> {
-  /** Decodes the key in the dialects that have no `limitation`. */
+  /** Decodes the key's value. Used only if `limitation` returns `undefined`. */
   readonly read: Reader<T> | undefined;
   readonly limitation: (dialect: Dialect) => Omit<UnsupportedValue, "value"> | undefined;
 }
@@ -46,7 +46,10 @@ export function refused(reason: string): LimitedField<never> {
   return { read: undefined, limitation: () => ({ action: "refuse", reason }) };
 }
 
-/** Declares a key that docker stack accepts and ignores. `field` applies to docker compose. */
+/**
+ * Declares a key that only docker compose applies. `field` decodes the key in a Compose project,
+ * and a stack ignores the key with a warning.
+ */
 export function composeOnly<T>(field: Reader<T> | LimitedField<T>): LimitedField<T> {
   const { read, limitation } = toLimitedField(field);
   const reason = "docker stack does not apply it, unlike docker compose";

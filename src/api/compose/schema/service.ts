@@ -118,14 +118,14 @@ const initContainer = structOf({
 
 /** Every service key of the Compose Specification and of docker stack's schema 3.13. */
 export const SERVICE_FIELDS = {
-  // The image.
+  // Image settings.
   image: stringValue,
   build: composeOnly(buildSchema),
   platform: stringValue,
   pull_policy: pullPolicyValue,
   pull_refresh_after: ignored("tags are resolved on every deployment"),
 
-  // The process.
+  // Process settings.
   command: commandValue,
   entrypoint: commandValue,
   environment: keyValuePairs,
@@ -142,7 +142,7 @@ export const SERVICE_FIELDS = {
   logging: structOf({ driver: stringValue, options: labelsValue }),
   attach: booleanValue,
 
-  // The lifecycle.
+  // Lifecycle settings.
   extends: withShorthand(
     "service",
     withRequired("service", structOf({ service: stringValue, file: pathValue })),

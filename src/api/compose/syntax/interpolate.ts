@@ -88,8 +88,8 @@ function expandBraces(body: string, at: Location, scope: VariableScope, depth: n
 }
 
 /**
- * Interpolates every scalar of a document, and records the errors. Omits top-level `x-` extensions,
- * whose variables are expanded where an alias refers to them.
+ * Expands the variables in every scalar of a document, and records any errors. Top-level `x-`
+ * extensions are omitted, because their contents are expanded wherever a YAML alias uses them.
  */
 export function interpolateTree(value: YamlValue, scope: VariableScope): YamlValue {
   switch (value.kind) {

@@ -28,7 +28,7 @@ export async function buildContainerSpec(
     Labels: withProjectLabel(project, service.labels),
     ...(service.init === undefined ? {} : { Init: service.init }),
     ...omitEmpty({
-      // The engine clears the image's entrypoint only for an empty first argument.
+      // To clear the image's entrypoint, the engine requires `[""]` rather than an empty list.
       Command: isCompose && entrypoint?.length === 0 ? [""] : entrypoint,
       Args: service.command,
       Env: formatEnvironment(service.environment),
@@ -69,8 +69,8 @@ export async function buildContainerSpec(
       }),
     }),
     ...buildDataReferences(context, names),
-    // These are set even if empty, as docker stack sets them, so that redeploying the same file
-    // with either CLI does not restart tasks.
+    // Set these fields even if they are empty, as docker stack does. Otherwise redeploying the same
+    // file with the other CLI would restart the tasks.
     Privileges: await buildPrivileges(context),
     DNSConfig: omitEmpty({
       Nameservers: service.dns,

@@ -7,7 +7,7 @@ import type { ComposeService } from "../schema/service.ts";
 
 /** Label that holds the name of the stack or project that an object belongs to. */
 export const STACK_NAMESPACE_LABEL = "com.docker.stack.namespace";
-/** Service label that holds the image as the file names it. */
+/** Service label that holds the image reference as written in the Compose file. */
 export const STACK_IMAGE_LABEL = "com.docker.stack.image";
 /** Service label that holds the service's key in the file. */
 export const STACK_SERVICE_LABEL = "com.docker.stack.service";

@@ -86,7 +86,7 @@ async function readData(
   return Buffer.from(text);
 }
 
-/** Builds a container's references. The leader resolves their names to IDs. */
+/** Builds a container's secret and config references. The leader resolves their names to IDs. */
 export function buildDataReferences(
   { project, service }: ServiceContext,
   names: DataNames,

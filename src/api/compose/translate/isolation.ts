@@ -4,8 +4,9 @@ import { getEntry, locate } from "../schema/origins.ts";
 import { omitEmpty, type ServiceContext } from "./context.ts";
 
 /**
- * Matches the runtimes that are safe to ignore. They either add no isolation over the default
- * runtime, or their images fail to run under the default runtime.
+ * Matches the `runtime` values that can be ignored without weakening isolation. Runtimes such as
+ * crun isolate no more than the default, and Wasm images simply fail to start under the default
+ * runtime.
  */
 const ORDINARY_RUNTIME = /^(runc|crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
 const SELINUX_FIELDS = { user: "User", role: "Role", type: "Type", level: "Level" } as const;

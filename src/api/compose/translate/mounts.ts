@@ -32,7 +32,7 @@ export function buildMounts(context: ServiceContext): Mount[] {
   ];
 }
 
-/** Lists a service's mounts, including those that it takes over with `volumes_from`. */
+/** Lists a service's mounts, including those inherited through `volumes_from`. */
 function listMounts(context: ServiceContext): readonly ComposeMount[] {
   const { project, service } = context;
   const { volumes = [], volumes_from: sources = [] } = service;

@@ -100,7 +100,10 @@ function selectServices(
     .map((key) => ({ project, key, service: getEntry(all, key) ?? {}, diagnostics }));
 }
 
-/** Translates the secrets or configs that the services use. A stack creates unused ones too. */
+/**
+ * Translates the secrets or configs that the services use. For a stack, unused secrets and configs
+ * are translated too.
+ */
 async function translateData(
   project: Project,
   section: DataSection,

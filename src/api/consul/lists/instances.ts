@@ -3,7 +3,7 @@ import type { InstanceWithChecks } from "../../../model/index.ts";
 import { readBackend, readOptions } from "../reads.ts";
 import { findWorstCheck, formatCheckReason, type ListRow, type UiListHandler } from "./row.ts";
 
-/** Lists the instances of the service that `under` names. */
+/** Lists the instances of the service named in the `under` query parameter. */
 export const listInstanceRows: UiListHandler = async (call, context) => {
   const { value, meta } = await readBackend(call, context, "Health.ServiceNodes", {
     service: call.query.get("under"),

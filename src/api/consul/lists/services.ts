@@ -8,7 +8,10 @@ import { withWorkloadAccess } from "../workload-access.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
 import type { ListRow, RowStatus, UiListHandler } from "./row.ts";
 
-/** A blocking query watches only the catalog, so it returns this often to show workload changes. */
+/**
+ * Maximum wait time of a blocking query when there are workloads. The query watches only the
+ * catalog, so it must return regularly to pick up workload changes.
+ */
 const WORKLOAD_WAIT_MS = 1_200;
 
 /** A service of the orchestrator with its most severe problem. */
@@ -20,7 +23,7 @@ interface Workload {
   readonly problem: Problem | undefined;
 }
 
-/** The fields that are used of an item in the response of `GET /services?status=true`. */
+/** The fields that this module reads from each service in `GET /services?status=true`. */
 interface EngineService {
   readonly Spec: { readonly Name: string };
   readonly JobStatus?: unknown;
@@ -28,8 +31,8 @@ interface EngineService {
 }
 
 /**
- * Lists the services of the catalog and of the orchestrator. A service that has no running task is
- * not in the catalog, but is the one that most needs attention.
+ * Lists the services of both the catalog and the orchestrator. The catalog alone is not enough,
+ * because it omits services that have no running task.
  */
 export const listServiceRows: UiListHandler = async (call, context) => {
   const options = readOptions(call, context);
@@ -75,7 +78,8 @@ async function fetchWorkloads(call: Call, context: RouteContext): Promise<readon
   };
   const { status, body } = await backend.call("Swarm.Request", { request, options });
   if (status !== 200) return [];
-  // The most severe problem of a service comes first, and must be the last to enter the map.
+  // Problems are sorted most severe first. Reverse them, so that the map keeps the most severe
+  // problem of each service.
   const problems = new Map(overview.Problems.toReversed().map((each) => [each.Service, each]));
   return (body as readonly EngineService[]).map(({ Spec, JobStatus, ServiceStatus }) => ({
     name: Spec.Name,
@@ -85,7 +89,7 @@ async function fetchWorkloads(call: Call, context: RouteContext): Promise<readon
   }));
 }
 
-/** Combines a workload with its row in the catalog, if it has one. */
+/** Combines a workload with its catalog row, if there is such a row. */
 function addWorkload(registered: ListRow | undefined, workload: Workload): ListRow {
   const { name, running, desired, problem } = workload;
   const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];

@@ -79,7 +79,8 @@ async function handleComposeRequest(
   context: RouteContext,
   action: "plan" | "deploy",
 ): Promise<RouteResponse> {
-  // The leader authorizes the changes. This check keeps other callers from using the parser.
+  // The leader authorizes the changes. Check the token here as well, so that unauthorized callers
+  // cannot make the agent parse a file.
   if (context.config.accessControl) {
     const authorizer = await context.access.authorizer(call.token);
     requirePermission(authorizer, authorizer.allowsGlobal("operator", "write"));

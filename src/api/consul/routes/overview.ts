@@ -28,7 +28,10 @@ export const overviewRoutes: readonly Route[] = [
   },
 ];
 
-/** Replaces the error of a server that does not know the method. */
+/**
+ * Converts the `not-found` error of an older server that lacks this RPC method into an error that
+ * asks for an upgrade. Rethrows other errors.
+ */
 function explainOlderServer(error: unknown): never {
   if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
   throw new KvorumError("unavailable", "The overview is available once the servers are upgraded");

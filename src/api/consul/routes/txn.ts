@@ -76,7 +76,7 @@ export const txnRoutes: readonly Route[] = [
   },
 ];
 
-/** Returns the name of the feature in an operation that older servers lack, if there is one. */
+/** If an operation uses a feature that older servers do not support, returns the feature's name. */
 function getNewerFeature(op: TxnOp): string | undefined {
   if (op.kind === "kv" && op.op.verb === "get-or-empty") return op.op.verb;
   return op.kind === "service" && op.service.ports !== undefined ? "Ports" : undefined;

@@ -30,7 +30,8 @@ export async function sendSwarmRequest(
   options: WriteOptions,
 ): Promise<EngineResponse> {
   if (request.method === "GET") return backend.call("Swarm.Request", { request, options });
-  // The compiler cannot relate the two method tables for a generic method name.
+  // The casts are needed because TypeScript cannot match the control method types to the RPC method
+  // types when the method name is generic.
   const call: ControlCaller = async (method, fields) =>
     (await backend.call(method, { ...fields, options } as MethodRequest<
       typeof method
@@ -38,8 +39,8 @@ export async function sendSwarmRequest(
   try {
     return await handleWrite(request, call);
   } catch (error) {
-    // The RPC reports a missing object in its result. A `not-found` error therefore means that an
-    // older server does not implement the method.
+    // A `not-found` error means that an older server does not implement the method. It cannot mean
+    // a missing object, because the RPC reports missing objects in its result.
     if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
     if (usesNewerFields(request)) return buildResponse(503, { message: UPGRADE_REQUIRED });
     return backend.call("Swarm.Request", { request, options });

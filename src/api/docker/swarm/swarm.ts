@@ -66,7 +66,10 @@ export const updateSwarm: WriteHandler = async (call) => {
   return buildUpdateResponse([...warnings, ...listIgnoredSwarmSettings(spec)]);
 };
 
-/** Handles `POST /swarm/restrict?enabled=BOOL`, which turns restricted administration on or off. */
+/**
+ * Handles `POST /swarm/restrict?enabled=BOOL`, which sets `--restrict-access`. When it is enabled,
+ * only administrators may manage the swarm.
+ */
 export const restrictSwarm: WriteHandler = async ({ query, control }) => {
   const text = query.get("enabled") ?? "true";
   const enabled = parseBool(text);

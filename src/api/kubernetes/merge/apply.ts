@@ -129,7 +129,10 @@ function prune(
   return type?.kind === "list" ? entries.map(([, child]) => child) : Object.fromEntries(entries);
 }
 
-/** kubectl may take over the fields of its own client-side apply without forcing. */
+/**
+ * Reports whether kubectl is switching an object from client-side to server-side apply. In that
+ * case, it may take over the fields of the client-side manager without `force`.
+ */
 function isSuperseded({ entry }: Owner, { name }: FieldManager, live: Fields | undefined): boolean {
   const wasAppliedByClient = LAST_APPLIED in asFields(getPath(live, "metadata.annotations"));
   return name === "kubectl" && entry.manager === "kubectl-client-side-apply" && wasAppliedByClient;

@@ -9,8 +9,9 @@ import {
 import { getItemKey } from "./lists.ts";
 
 /**
- * The location of a value in an object: the steps of Kubernetes' `FieldsV1` format, each preceded
- * by a newline. A step is `f:NAME` for a field, `k:KEYS` for a list item or `v:VALUE` in a set.
+ * The path of a value in an object, encoded as newline-prefixed segments in Kubernetes' `FieldsV1`
+ * notation. A segment is `f:NAME` for a field, `k:KEYS` for a list item, or `v:VALUE` for a set
+ * member.
  */
 export type FieldPath = string;
 
@@ -113,7 +114,10 @@ function describeStep(prefix: string, text: string): string {
   return prefix === "v" ? `[=${text}]` : `[${text.slice(1, -1).replace(/"(\w+)":/g, "$1=")}]`;
 }
 
-/** Converts `FieldsV1` to paths. An empty object or a `.` key marks a member. */
+/**
+ * Converts a `FieldsV1` tree to a list of paths. A path is included if its node is an empty object
+ * or has a `.` key.
+ */
 export function parseFieldSet(tree: unknown, path: FieldPath = ""): readonly FieldPath[] {
   const entries = Object.entries(asFields(tree));
   if (entries.length === 0) return path === "" ? [] : [path];

@@ -28,7 +28,7 @@ export interface FieldManager {
   readonly type: StructType;
 }
 
-/** An entry of `managedFields`, with its paths. */
+/** A `managedFields` entry and the field paths that it owns. */
 export interface Owner {
   readonly entry: ManagedFieldsEntry;
   readonly paths: ReadonlySet<FieldPath>;
@@ -38,7 +38,10 @@ export type Operation = "Apply" | "Update";
 
 const OWNABLE_METADATA = ["annotations", "finalizers", "generateName", "labels", "ownerReferences"];
 
-/** Records a create, replace or patch: the manager takes over the fields that it has changed. */
+/**
+ * Updates `managedFields` after a create, replace or patch. The field manager becomes the owner of
+ * the fields that it changed.
+ */
 export function trackUpdate(
   live: Fields | undefined,
   object: Fields,
@@ -47,7 +50,8 @@ export function trackUpdate(
   const before = flattenOwnable(live, manager);
   const after = flattenOwnable(object, manager);
   const changed = new Set(listChangedPaths(before, after));
-  // A client may rewrite the entries, as kubectl does when it moves to server-side apply.
+  // Prefer the `managedFields` in the request, because a client may rewrite them. kubectl does so
+  // when it migrates an object to server-side apply.
   const hasEntries = getPath(object, "metadata.managedFields") !== undefined;
   const owners = readOwners(hasEntries ? object : live).map((owner) =>
     withoutPaths(owner, (path) => changed.has(path) || (before.has(path) && !after.has(path))),
@@ -75,7 +79,7 @@ export function flattenOwnable(
 }
 
 export function readOwners(object: Fields | undefined): readonly Owner[] {
-  // The decoder has checked the types of the entries.
+  // The cast is safe, because the decoder has already validated the entries.
   const entries = asList(
     getPath(object, "metadata.managedFields"),
   ) as readonly ManagedFieldsEntry[];

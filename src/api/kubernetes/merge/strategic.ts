@@ -42,7 +42,10 @@ function mergeObject(
   return Object.fromEntries(result);
 }
 
-/** Returns the field that a key of a patch affects, if any. */
+/**
+ * Returns the name of the field that a patch key modifies, as a list of one item. Returns an empty
+ * list for the `$patch` and `$retainKeys` directives.
+ */
 function getPatchedField(key: string): readonly string[] {
   if (key === "$patch" || key === "$retainKeys") return [];
   const prefix = [SET_ORDER, DELETE_FROM_LIST].find((each) => key.startsWith(each)) ?? "";

@@ -89,7 +89,8 @@ export class TaskPodStreams implements PodStreams {
     try {
       return await openTaskStream(this.#options.backend, request, token);
     } catch (error) {
-      // The pod exists, so a missing task or a node that is down is not an internal error.
+      // Report a missing task or an unavailable node as 400. The pod itself exists, and neither
+      // case is an internal error.
       const isUnusable =
         error instanceof KvorumError && (error.code === "not-found" || error.code === "conflict");
       throw isUnusable ? badRequest(error.message) : error;

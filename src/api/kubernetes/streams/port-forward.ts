@@ -84,7 +84,10 @@ export class PortForwarder {
       .then((message) => this.#finish(id, errorId, message));
   }
 
-  /** Does not report a broken connection, because kubectl exits on any error message. */
+  /**
+   * Copies the task's output to the client. A broken connection is not reported to the client,
+   * because any error message would make kubectl exit.
+   */
   async #forwardOutput(id: number, stream: TaskStream): Promise<void> {
     await stream
       .readOutput(async (frame) => {

@@ -17,7 +17,10 @@ export interface CommandRequest {
   readonly stderr: boolean;
 }
 
-/** Identifies a pod's task. Clients can write annotations, so the leader verifies the identity. */
+/**
+ * Returns the task ID from a pod's annotation, together with the pod's name. Clients can edit
+ * annotations, so the leader checks that the task really belongs to that pod.
+ */
 export function getPodTask({ metadata }: Pod): Omit<StreamRequest, "action"> {
   const { namespace = "", name } = metadata;
   const taskId = metadata.annotations?.[TASK_ID_ANNOTATION];

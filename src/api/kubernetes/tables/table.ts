@@ -7,7 +7,10 @@ import { WORKLOAD_COLUMNS } from "./workloads.ts";
 const COLUMNS = { ...WORKLOAD_COLUMNS, ...NETWORKING_COLUMNS, ...CLUSTER_COLUMNS };
 const DEFAULT_COLUMNS = [NAME, column("Created At", field("metadata.creationTimestamp"))];
 
-/** Returns the columns and rows that `kubectl get` prints. `embed` returns each row's object. */
+/**
+ * Builds the table that `kubectl get` prints. `embed` returns the value for each row's `object`
+ * field.
+ */
 export function buildTable<T extends AnyObject>(
   kind: Kind,
   objects: readonly T[],

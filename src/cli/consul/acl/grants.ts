@@ -42,7 +42,8 @@ export const ROLE_FLAGS: readonly FlagSpec[] = [
  */
 export function buildGrants(flags: Flags, prefix = ""): JsonObject {
   const template = `${prefix}templated-policy`;
-  // A stray -var yields a policy without a template, which the agent rejects.
+  // If -var is used without a templated policy flag, send a policy with no template name so that
+  // the agent rejects the request.
   const hasStrayVariable =
     prefix === "" && flags.has("var") && !flags.has("append-templated-policy");
   const links = (kind: string): JsonObject[] => [

@@ -157,7 +157,7 @@ async function readAclResource(
 ): Promise<number> {
   try {
     let row = await client.json("GET", path);
-    // The route for the caller's own token cannot expand it, so read it again by its ID.
+    // The `token/self` endpoint does not support `expanded`, so read the token again by its ID.
     if (flags.bool("expanded") && isJsonObject(row)) {
       const itemPath = `${kind.itemPath}/${toDisplayText(row[kind.key])}`;
       row = await client.json("GET", itemPath, { query: { expanded: "true" } });

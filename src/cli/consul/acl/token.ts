@@ -187,8 +187,8 @@ const APPEND_FLAGS = [...GRANT_FLAGS, ...ROLE_FLAGS]
   }));
 
 /**
- * Returns the token's new lists of grants. If any -append flag is used, a list for which no
- * replacement is specified keeps its entries.
+ * Returns the token's updated policies, roles and identities. If any -append flag is used, each
+ * list keeps its existing entries unless another flag replaces that list.
  */
 function buildUpdatedGrants(before: JsonObject, flags: Flags): JsonObject {
   const specified = buildGrants(flags);

@@ -139,7 +139,7 @@ class ImageResolver {
       await buildImage(this.#engine, this.#workload.project, translated, { isQuiet });
       local = await this.#engine.findImage(image);
     }
-    // A local image without a digest is a build that has not been pushed.
+    // Prefer a local image that has no digest, because it was built here and has not been pushed.
     const prefersLocal = local?.digests.length === 0 && service.pull_policy !== "always";
     if (isInRegistry && !prefersLocal && (!isForced || local?.digests.includes(digest)))
       return this.#withAuth(`${image}@${digest}`);

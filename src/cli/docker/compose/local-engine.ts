@@ -95,7 +95,10 @@ export class LocalEngine implements Disposable {
   }
 }
 
-/** Returns the first of `--engine-api`, `DOCKER_HOST`, the agent's engine and the default socket. */
+/**
+ * Returns the address of the Docker Engine. In order of precedence, it uses `--engine-api`,
+ * `DOCKER_HOST`, the agent's engine setting and the default socket.
+ */
 async function findEngineAddress({ api, flags, terminal }: DockerCommandContext): Promise<string> {
   const { KVORUM_ENGINE_API: engineApi, DOCKER_HOST: dockerHost } = terminal.env;
   const explicit = flags.string("engine-api") || engineApi || dockerHost;

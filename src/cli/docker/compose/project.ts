@@ -62,7 +62,8 @@ export function createLocalHost(terminal: Terminal): ComposeHost {
         return await readFile(path);
       } catch (error) {
         const code = error instanceof Error && "code" in error ? error.code : "";
-        // A directory named .env is usually a Python virtual environment.
+        // Treat a directory named .env as a missing file, because it is usually a Python virtual
+        // environment.
         if (code === "ENOENT" || (code === "EISDIR" && path.endsWith("/.env"))) return undefined;
         throw toFileError(error, "open", path);
       }

@@ -80,7 +80,10 @@ export async function waitForServices(
   }
 }
 
-/** Reports whether this deployment's update was rolled back, as opposed to an earlier one. */
+/**
+ * Reports whether the service was rolled back during this deployment. A rollback from an earlier
+ * deployment does not count.
+ */
 function isRolledBack({ id, updateStatus }: ServiceRow, before: NamespaceContents): boolean {
   const earlier = before.services.find((row) => row.id === id)?.updateStatus;
   return (

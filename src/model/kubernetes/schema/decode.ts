@@ -172,8 +172,8 @@ function isUnset(key: string, { type }: Field, value: unknown): boolean {
 }
 
 /**
- * Reports whether a field has a default that must be filled in. A zero default of an optional field
- * does not count, because optional fields are omitted when they are zero.
+ * Reports whether a field has a default that must be filled in. Returns false for an optional field
+ * whose default is the zero value, because such a field is omitted.
  */
 function hasDefault(field: Field): boolean {
   return field.default !== undefined && (field.required || Boolean(field.default));

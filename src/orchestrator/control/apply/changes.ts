@@ -3,7 +3,10 @@ import { type FieldChange, omitCredentials, type ServiceSpec } from "../../../mo
 import type { SwarmView } from "../../../server/state/index.ts";
 import { MAX_CHANGE_VALUE_LENGTH } from "../limits.ts";
 
-/** Fields that only repeat a change to a name next to them. */
+/**
+ * Matches secret and config ID fields. They are omitted from diffs, because the corresponding name
+ * field already shows the change.
+ */
 const DERIVED_FIELDS = /\.(Secrets\.\d+\.SecretID|Configs\.\d+\.ConfigID)$/;
 
 /** Lists the fields in which two specs differ, without registry credentials. */

@@ -50,8 +50,8 @@ export function applyService(tx: Transaction, input: ServiceSpec, stored?: Servi
 }
 
 /**
- * Checks the changed services against the final state, so that the order of the request does not
- * matter and two services can exchange ports.
+ * Validates the changed services against the state after the whole request is applied. The order of
+ * objects in the request therefore does not matter, and two services can swap ports.
  */
 export function checkAppliedServices(tx: Transaction, objects: readonly AppliedObject[]): void {
   for (const object of objects) {

@@ -64,9 +64,9 @@ function findLargestCapacity({ nodes }: SwarmView, resource: ScalingResource): n
 }
 
 /**
- * Replaces the requested replica count of an autoscaled service with the stored one, within the
- * bounds. A client sends the same request to redeploy a file as to scale by hand, so the only
- * requests that take effect are those that turn the service off (0 replicas) or on again.
+ * Replaces the requested replica count of an autoscaled service with the stored count, clamped to
+ * the autoscaling bounds. Otherwise a redeployment, which looks the same as manual scaling, would
+ * reset the count. Scaling to or from 0 replicas still takes effect.
  */
 export function retainAutoscaledReplicas(
   spec: ServiceSpec,
@@ -79,7 +79,8 @@ export function retainAutoscaledReplicas(
   const current = stored?.Mode.Replicated && (stored.Mode.Replicated.Replicas ?? 1);
   const preferred = current || (Replicated.Replicas ?? 1);
   const Replicas = Math.min(Math.max(preferred, autoscaleMin), autoscaleMax);
-  // Docker sends 1 if the user specified no count, so a new service gets no warning for it.
+  // Do not warn if a new service requests 1 replica, because Docker sends 1 when the user specifies
+  // no count.
   const isOverridden = (Replicated.Replicas ?? Replicas) !== Replicas;
   const isDefault = stored === undefined && Replicated.Replicas === 1;
   const warning = `Service ${spec.Name} autoscales, so its replica count is ${Replicas}, not ${Replicated.Replicas}; to change it, set ${LABELS.autoscaleMin} or ${LABELS.autoscaleMax}`;

@@ -136,7 +136,10 @@ export function checkEntryReference(
     throw invalidSpecError(`${Kind} not found: ${Name}`);
 }
 
-/** Rejects dependencies that lead back to the service, since none of its tasks could start. */
+/**
+ * Rejects a dependency cycle that includes this service, because the service's tasks could never
+ * start.
+ */
 export function checkDependencyCycle(view: SwarmView, spec: ServiceSpec): void {
   const paths = new Map([[spec, [spec.Name]]]);
   for (const [current, path] of paths) {

@@ -26,8 +26,8 @@ import type { Transaction } from "../transaction.ts";
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
 
 /**
- * Releases slots from the nodes that hold their local volumes. If the operator has copied the data
- * to another node, the slots are bound to that node.
+ * Unbinds a service's slots from the nodes that hold their local volumes. If the request names a
+ * node to which the operator has copied the data, the slots are bound to that node instead.
  */
 export function releaseSlots(
   tx: Transaction,

@@ -91,7 +91,10 @@ export function hasSameMode(a: ServiceSpec, b: ServiceSpec): boolean {
   return Object.keys(a.Mode)[0] === Object.keys(b.Mode)[0];
 }
 
-/** Copies registry credentials to the containers that have none, since reads never return them. */
+/**
+ * Copies registry credentials from `from` to each container in `spec` that has none. Clients cannot
+ * resend the credentials, because API responses omit them.
+ */
 export function inheritCredentials(spec: ServiceSpec, from: ServiceSpec): ServiceSpec {
   const previous = listContainers(from.TaskTemplate);
   return mapContainers(spec, (container) => {

@@ -125,7 +125,10 @@ function buildSharedOptions(pass: Pass, pod: PodContext, isProcess: boolean): Co
   };
 }
 
-/** Returns `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT…` for the Services that exist now. */
+/**
+ * Returns the `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT` environment variables for each existing
+ * Service, including variables for named ports.
+ */
 function listServiceLinks(pass: Pass): readonly string[] {
   const toVariable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
   return pass.list("Service").flatMap(({ metadata, spec: { clusterIP = "None", ports = [] } }) => {

@@ -102,7 +102,9 @@ export async function writeBindingRule(
   return writeAclRow(context, { table: "aclBindingRules", seen: found?.modifyIndex ?? 0, put });
 }
 
-/** Validates a rule's name and variable after interpolating sample values. */
+/**
+ * Validates a binding rule's `BindName` and `BindVars` by interpolating sample values into them.
+ */
 function checkBindTarget(
   { bindType, bindName, bindVariable = "" }: BindingRuleInput,
   samples: Readonly<Record<string, string>>,

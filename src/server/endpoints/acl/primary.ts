@@ -2,8 +2,8 @@ import type { MethodRequest, WriteOptions } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 
 /**
- * Returns true if the write must be forwarded to the primary datacenter, which is the case for
- * everything but datacenter-local objects.
+ * Returns true if the write must be forwarded to the primary datacenter. Only datacenter-local
+ * objects are written locally.
  */
 export function shouldForwardAclWrite(
   { state, access }: ServerContext,

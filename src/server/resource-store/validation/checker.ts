@@ -6,7 +6,7 @@ export type TextRule = (text: string) => string | undefined;
 
 const MAX_SHOWN_VALUE_LENGTH = 300;
 
-/** Collects the errors of the field at one path, in the wording of Kubernetes. */
+/** Collects validation errors for one field path. The messages match those of Kubernetes. */
 export class FieldChecker {
   readonly errors: FieldError[];
   readonly #path: string;

@@ -51,7 +51,10 @@ export function validatePod(pod: Pod, before: Pod | undefined, check: FieldCheck
       );
 }
 
-/** `claimNames` are the volumes that a StatefulSet adds to its pods. */
+/**
+ * Validates a pod template. `claimNames` lists the volumes that a StatefulSet adds from its
+ * `volumeClaimTemplates`.
+ */
 export function validatePodTemplate(
   { metadata, spec }: PodTemplateSpec,
   restartPolicies: readonly string[],

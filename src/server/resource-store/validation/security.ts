@@ -43,7 +43,7 @@ export function validateContainerSecurity(
     );
 }
 
-/** Refuses the annotations that predate `appArmorProfile`, unless they name the default profile. */
+/** Rejects legacy AppArmor annotations unless they specify `runtime/default`. */
 export function validateSecurityAnnotations(
   metadata: TemplateMeta | undefined,
   check: FieldChecker,

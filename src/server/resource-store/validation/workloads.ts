@@ -184,7 +184,7 @@ function validateTemplateSelector(
     check.at("selector").invalid(selector, "empty selector is invalid");
   validateSelector(selector, check.at("selector"));
   const labels = template.metadata?.labels;
-  // Only a valid selector can be evaluated.
+  // Match the template's labels only if the selector passed validation.
   if (check.errors.length === errorCount && !matchesSelector(selector, labels))
     check
       .at("template.metadata.labels")

@@ -9,8 +9,8 @@ import {
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
 
 /**
- * Returns the journal events for a user's or the autoscaler's change to a service, or for a step of
- * its update. Ignores the leader's own bookkeeping.
+ * Returns the journal events for a service change, such as a user edit, autoscaling or a new update
+ * state. Internal changes by the leader produce no events.
  */
 export function listServiceEvents(
   before: ServiceRow | undefined,
@@ -48,7 +48,7 @@ function listScaleEvents(before: ServiceRow, after: ServiceRow): readonly Journa
 
 type TaskEvent = Extract<JournalPayload, { readonly kind: "task" }>;
 
-/** Returns one event for each failure that a task's new status shows for the first time. */
+/** Returns one event for each new failure in a task's status. */
 export function listTaskEvents(
   before: TaskRow | undefined,
   after: TaskRow | undefined,

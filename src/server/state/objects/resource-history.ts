@@ -8,8 +8,9 @@ interface Entry {
 }
 
 /**
- * The latest changes to Kubernetes objects, from which watches resume. Every server records them as
- * it applies the log, so a watch can continue on a new leader. They are not part of a snapshot.
+ * A history of recent changes to Kubernetes objects, used to resume watches. Every server records
+ * the history as it applies the log, so a watch can continue on a new leader. The history is not
+ * included in snapshots.
  */
 export class ResourceHistory {
   readonly #entries: Entry[] = [];

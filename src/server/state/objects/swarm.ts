@@ -93,8 +93,8 @@ function networkRowTopics(
 const UNASSIGNED: ReadonlySet<TaskState> = new Set<TaskState>(["new", "allocated", "pending"]);
 
 /**
- * Returns true if the task is assigned to its node. A global service's task has a node ID before
- * the scheduler confirms that it fits.
+ * Returns true if the scheduler has assigned the task to its node. A node ID alone is not enough,
+ * because a global service's task has one before it is scheduled.
  */
 export function isAssigned({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && !UNASSIGNED.has(status.state);
@@ -122,8 +122,8 @@ function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): re
 }
 
 /**
- * Returns the network topics that a task change affects. Watchers care about reachability, not
- * about other status changes.
+ * Returns the network watch topics to notify for a task change. Status changes that do not affect
+ * the task's reachability notify no topic.
  */
 function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   if ((before?.networks.length ?? 0) + (after?.networks.length ?? 0) === 0) return NONE;

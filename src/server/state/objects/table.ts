@@ -22,8 +22,8 @@ export interface ObjectTable<Row> {
   /** Returns the row's secondary index entries as pairs of group name and value. */
   readonly groups?: (row: Row) => readonly (readonly [group: string, of: string])[];
   /**
-   * Returns the topics that a change notifies, in addition to the table's own. `after` is undefined
-   * for a deletion.
+   * Returns the watch topics to notify for a change, in addition to the table's topic. `after` is
+   * undefined for a deletion.
    */
   readonly topics?: (before: Row | undefined, after: Row | undefined) => readonly string[];
   /** Returns the journal events for a change. */

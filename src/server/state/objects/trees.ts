@@ -28,8 +28,8 @@ export class ObjectTrees implements SnapshotTable {
   /** Maps a table and unique value to a row ID. */
   readonly names = new CowTree<string>();
   /**
-   * Maps a table, group, value and row ID to the row ID. It stores IDs instead of rows so that most
-   * row updates leave it unchanged.
+   * The secondary index, keyed by table, group, value and row ID. Its values are row IDs rather
+   * than rows, so most row updates do not modify the index.
    */
   readonly groups = new CowTree<string>();
   readonly history = new AssignmentHistory(this.rows.nodes);

@@ -110,8 +110,8 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
 }
 
 /**
- * Returns the index of the checks with this status. Unlike in Consul, checks with other statuses do
- * not advance it.
+ * Returns the blocking query index for the checks with this status. Unlike in Consul, changes to
+ * checks with another status do not advance the index.
  */
 export function getCheckStatusIndex(tables: Tables, status: string): number {
   return tables.indexes.rows.get(stateIndexName(status)) ?? tables.indexOf("checks");

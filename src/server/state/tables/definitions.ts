@@ -123,8 +123,8 @@ export const QUERIES_TABLE: TableDefinition<PreparedQuery, "name" | "session"> =
 };
 
 /**
- * Returns true if the query reserves a name. A template always does, because even an empty name
- * acts as a prefix.
+ * Returns true if the prepared query can be looked up by name. This is always true for a template,
+ * because an empty template name matches every name.
  */
 export function isNamedQuery({
   name,

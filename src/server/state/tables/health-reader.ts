@@ -68,7 +68,8 @@ export class HealthReader {
       ...(filtered ? [TOPIC.nodes] : []),
     );
     const checks = listChecksByStatus(tables, state);
-    // A metadata filter also depends on nodes, whose changes the status index does not reflect.
+    // With a node metadata filter, the result also depends on the nodes table, so that table's
+    // index is included below.
     const index = state === "any" ? tables.indexOf("checks") : getCheckStatusIndex(tables, state);
     if (!filtered) return indexedWithTableIndex(index, tables.indexOf("checks"), checks);
     return indexedWithTableIndex(

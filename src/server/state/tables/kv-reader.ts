@@ -18,10 +18,11 @@ const EVERYTHING: AclFilteredKeyRange = {
 };
 
 /**
- * Reads KV entries. The index of a key is its modify index. The index of a prefix is the index of
- * the latest write or deletion under it. A missing key uses the table's index, so creating the key
- * always advances the index. As in Consul, a watch on a missing key covers the longest prefix that
- * the key shares with existing keys, so any write under that prefix wakes the watcher.
+ * Reads KV entries. A key's index is its modify index, and a prefix's index is that of the latest
+ * write or deletion under it. A missing key reports the table's index.
+ *
+ * As in Consul, watching a missing key watches the longest prefix that it shares with an existing
+ * key.
  */
 export class KvReader {
   readonly #source: ReadSource;
@@ -82,7 +83,10 @@ export class KvReader {
     return entries;
   }
 
-  /** Lists truncated keys by seeking past each directory instead of visiting every key. */
+  /**
+   * Lists the keys under a prefix, each truncated after the next separator. Skips over each
+   * subdirectory without visiting its keys.
+   */
   #listDirectories(
     prefix: ByteString,
     separator: ByteString,

@@ -62,8 +62,8 @@ export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
 }
 
 /**
- * Returns true if the write's condition fails, in which case applying the write would change
- * nothing and return false. Returns false for a write that would be rejected with an error.
+ * Returns true if the write's check-and-set or lock condition fails, which makes the write a no-op.
+ * An invalid write does not count as a failed condition.
  */
 export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): boolean {
   switch (write.verb) {
@@ -87,8 +87,8 @@ export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): bool
 }
 
 /**
- * Deletes tombstones up to the index. Lists under those prefixes then fall back to the indexes of
- * existing keys.
+ * Deletes the tombstones whose index is at most `upTo`. Prefix reads then derive their index from
+ * the remaining keys.
  */
 export function applyKvReap(tx: WriteTx, upTo: number): void {
   const old: string[] = [];
@@ -170,8 +170,8 @@ function deleteCas(tx: WriteTx, write: Extract<KvWrite, { readonly verb: "delete
 }
 
 /**
- * Deletes all keys under a prefix and leaves a single tombstone for the prefix. Listing a longer
- * prefix finds no tombstone and reports the table's index instead.
+ * Deletes all keys under a prefix and leaves a single tombstone for that prefix. A later read of a
+ * longer prefix does not see this tombstone, so it reports the table's index.
  */
 function deleteTree(tx: WriteTx, prefix: ByteString): void {
   const { kv } = tx.tables;

@@ -23,9 +23,10 @@ export function dropNodeIndexes(tx: WriteTx, node: string): void {
 }
 
 /**
- * Returns the blocking query index of a node's registration or of its checks. Falls back to the
- * node's index, then to the last removal of any node, then to the tables' index. The result never
- * decreases and, unlike in Consul, is unaffected by changes to other nodes.
+ * Returns the blocking query index of a node's registration or checks. If it is not recorded, uses
+ * the first available of: the node's own index, the index of the last node removal, and the index
+ * of `fallbackTables`. Unlike in Consul, changes to other nodes do not advance an existing node's
+ * index.
  */
 export function getNodeIndex(
   tables: Tables,

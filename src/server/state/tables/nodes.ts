@@ -72,7 +72,10 @@ export function isSameCatalogNode(a: CatalogNodeInput, b: CatalogNodeInput): boo
   );
 }
 
-/** Returns the node with the same ID. If its name differs, deletes it under the old name. */
+/**
+ * Returns the existing node that has the input's ID. If the input renames that node, also deletes
+ * the entry under the old name.
+ */
 function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | undefined {
   if (input.id === "") return undefined;
   const old = findNodeById(tx.tables, input.id);

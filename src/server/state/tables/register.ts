@@ -50,8 +50,8 @@ export const CATALOG_COMMANDS = {
     apply: withoutResult(applyRemove),
   }),
   /**
-   * An anti-entropy registration from the node's own agent. Skips removed services and checks, and
-   * returns them.
+   * Applies an anti-entropy registration from a node's agent. Skips services and checks that have
+   * been deregistered, and returns their IDs.
    */
   "catalog.sync": defineCommand({
     number: 14,

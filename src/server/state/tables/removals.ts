@@ -6,8 +6,8 @@ import { removalKey } from "./definitions.ts";
 import type { Tables } from "./tables.ts";
 
 /**
- * Returns the removal record of a service or check. Registering it again deletes the record
- * (`clearRemoval`).
+ * Returns the removal record of a service or check. The record is deleted when the service or check
+ * is registered again (see `clearRemoval`).
  */
 export function findRemoval(
   tables: Tables,

@@ -18,8 +18,8 @@ export class ResourceReader {
   }
 
   /**
-   * Returns a kind's changes after `index`, or `undefined` if they are no longer known. The result
-   * has the index of the kind's last change.
+   * Returns the changes to objects of one kind since `index`, or `undefined` if they have been
+   * evicted from the history. The result's index is that of the kind's latest change.
    */
   changes(
     kind: string,

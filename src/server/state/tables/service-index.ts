@@ -29,7 +29,10 @@ export function getServiceListIndex(tables: Tables): number {
   return tables.indexes.rows.get(NAMES) ?? tables.indexOf("services");
 }
 
-/** The part of a service that changed: its instances or their nodes, or only their checks. */
+/**
+ * Specifies what changed in a service. `instances` covers its instances and their nodes, and
+ * `checks` means that only health checks changed.
+ */
 type Part = "instances" | "checks";
 
 /** Advances a service's index after a change to its instances, their nodes or their checks. */
@@ -64,9 +67,9 @@ export function bumpNodeServiceIndexes(tx: WriteTx, node: string, part: Part = "
 }
 
 /**
- * Returns a service's index. Without instances, falls back to the last removal of any service, then
- * to the catalog's index. The result never decreases, and changes to other services do not advance
- * an existing service's index.
+ * Returns a service's blocking query index, which never decreases. For a service without instances,
+ * returns the index of the last service removal, or the catalog's index if no service was ever
+ * removed. Changes to other services do not advance an existing service's index.
  */
 export function getServiceIndex(
   tables: Tables,
@@ -78,7 +81,10 @@ export function getServiceIndex(
   return extinct ?? tables.indexes.rows.get(indexName(service)) ?? tables.indexOf(...wholeCatalog);
 }
 
-/** Like `getServiceIndex`, but check changes do not advance the index. In Consul, they do. */
+/**
+ * Returns the blocking query index of a service's instances. Unlike in Consul, health check changes
+ * do not advance this index.
+ */
 export function getServiceInstancesIndex(
   tables: Tables,
   service: string,
@@ -90,7 +96,8 @@ export function getServiceInstancesIndex(
 }
 
 /**
- * Returns the index of all instances and their checks. Nodes without services do not advance it.
+ * Returns the blocking query index for all service instances and their checks. Changes to nodes
+ * that have no services do not advance this index.
  */
 export function getAllInstancesIndex(tables: Tables): number {
   return tables.indexes.rows.get(INSTANCES) ?? tables.indexOf("nodes", "services", "checks");

@@ -277,8 +277,8 @@ function addressesByNode(
 
 /**
  * Returns the secrets, configs and networks that the tasks use. Omits the secrets and configs in
- * `held`. The node's copies of those are current, because any change to one of them forces a full
- * response instead of a delta.
+ * `held`, which the node already has. The node's copies cannot be stale, because changing a secret
+ * or config triggers a full response.
  */
 function rowsUsedBy(
   objects: Tables["objects"],
@@ -292,8 +292,8 @@ function rowsUsedBy(
     const ids = new Set(used[table]);
     for (const { Kind, Name } of used.named.values()) {
       const id = Kind === kind ? objects.findId(table, Name.toLowerCase()) : undefined;
-      // Resolve a name only to an object that has entries. Swarm secrets have none, and must not be
-      // readable by name.
+      // Only objects that have `Entries` can be referenced by name. This keeps Swarm secrets, which
+      // have no `Entries`, from being read by name.
       if (id !== undefined && rows[table].get(id)?.spec.Entries !== undefined) ids.add(id);
     }
     return [...ids].flatMap((id) => (held.includes(id) ? [] : (rows[table].get(id) ?? [])));

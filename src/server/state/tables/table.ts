@@ -111,7 +111,10 @@ export class IndexTable implements SnapshotTable {
   readonly record: number;
   readonly rows: CowTree<number>;
 
-  /** Set `weighed` to support `maxUnder`. */
+  /**
+   * If `weighed` is set, the tree supports `maxUnder`, which returns the highest index under a key
+   * prefix.
+   */
   constructor(record: number, { weighed = false }: { readonly weighed?: boolean } = {}) {
     this.record = record;
     this.rows = new CowTree<number>(weighed ? (index) => index : undefined);

@@ -29,7 +29,10 @@ export function getNodeLoad({ sample, Capacity, Reserved }: MeasuredNode, metric
   };
 }
 
-/** Sums the nodes that have a sample. The capacity of the others would make the cluster look idle. */
+/**
+ * Sums the load of the nodes that have a usage sample. Nodes without a sample are excluded, because
+ * counting their capacity would understate utilization.
+ */
 export function getClusterLoad(nodes: readonly MeasuredNode[], metric: Metric): Load {
   const loads = nodes
     .map((node) => getNodeLoad(node, metric))

@@ -10,7 +10,7 @@ import { ProblemList } from "./problems.tsx";
 import { RolloutList } from "./rollouts.tsx";
 import { Topology } from "./topology.tsx";
 
-/** The landing page: what is unhealthy, what is changing, and how full the nodes are. */
+/** The landing page, which shows current problems, rollouts in progress and node utilization. */
 export function OverviewPage() {
   const live = useOverview();
   const samples = useSampledQuery<readonly NodeUsage[]>("v1/usage/nodes").value ?? [];

@@ -9,7 +9,7 @@ import type { Overview, Problem } from "./data.ts";
 
 /** The number of problems that are shown until the user expands the list. */
 const COLLAPSED_LENGTH = 10;
-/** Problems whose task has run, and may therefore have written the cause to its log. */
+/** The problem codes for which the task has already run, so its logs may show the cause. */
 const CODES_WITH_LOGS: ReadonlySet<Problem["Code"]> = new Set([
   "out-of-memory",
   "crash-loop",

@@ -9,7 +9,9 @@ import type { OverviewNode, TaskGroup } from "./data.ts";
 import { getNodeLoad, getUtilization, type MeasuredNode } from "./load.ts";
 
 const PAGE_SIZE = 12;
-/** Limits of one node's card. The rest of its tasks are shown as a number. */
+/**
+ * Maximum number of services shown on a node's card. The remaining tasks are shown only as a count.
+ */
 const MAX_GROUPS = 8;
 const MAX_MARKS = 5;
 /** The number of `color-N` classes in the stylesheet. */
@@ -63,7 +65,10 @@ export function Topology({
   );
 }
 
-/** Sorts by the utilization of a resource, or else puts nodes that are down first. */
+/**
+ * Sorts nodes by their utilization of `metric`, highest first. If there is no metric, nodes that
+ * are down come first.
+ */
 function sortNodes(
   nodes: readonly MeasuredNode[],
   metric: Metric | undefined,
@@ -153,7 +158,9 @@ function NodeCard({
   );
 }
 
-/** Shows a resource as two bars: its usage, and its reservations divided by service. */
+/**
+ * Shows a resource as two bars: one for usage, and one for reservations with a segment per service.
+ */
 function Meter({
   node,
   metric,

@@ -15,13 +15,16 @@ interface EngineService {
   readonly Spec: Spec;
 }
 
-/** The fields that the user has edited. The others follow the service. */
+/** The form fields that the user has edited. Unedited fields show the service's current values. */
 interface Draft {
   readonly replicas?: string;
   readonly image?: string;
 }
 
-/** Reports whether the service's front end refuses changes made through Docker's API. */
+/**
+ * Reports whether a service is managed through the Kubernetes API, and therefore cannot be changed
+ * through Docker's API.
+ */
 export const isReadOnly = ({ FrontEnd }: Owner): boolean => FrontEnd === "kubernetes";
 
 export function describeOwner({ FrontEnd, Kind, Name, Namespace }: Owner): string {
@@ -56,7 +59,10 @@ function applyDraft(spec: Spec, { replicas, image }: Draft): Spec {
   };
 }
 
-/** Controls to scale, update, promote, roll back or remove a service, if its owner allows that. */
+/**
+ * Shows the controls to scale, update, promote, roll back or remove a service. For a Kubernetes
+ * workload, shows a hint to use kubectl.
+ */
 export function ServiceActions({
   why,
   details,

@@ -87,14 +87,18 @@ export interface Workload {
 
 const POLL_INTERVAL_MS = 1_000;
 
-/** Polls the orchestrator's service with this name. The value is `null` if only an ID matches. */
+/**
+ * Polls the orchestrator service with this name. The value is `null` if the name only matches a
+ * prefix of another service's ID.
+ */
 export function useWorkload(name: string): LiveQueryState<Workload | null> {
   const encoded = encodeURIComponent(name);
   return useLiveQuery(
     [`v1/engine/swarm/why?kind=service&name=${encoded}`, `v1/engine/services/${encoded}/details`],
     ([explanation, details]) => {
       const why = explanation as ServiceExplanation;
-      // The API also accepts ID prefixes, which a short name in the catalog can match by chance.
+      // Ignore a match by ID prefix. A short catalog service name can be a prefix of an unrelated
+      // service's ID.
       if (why.name.toLowerCase() !== name.toLowerCase() && why.id !== name) return null;
       return { why, details: details as ServiceDetails | undefined };
     },

@@ -8,7 +8,10 @@ import { type ExplainedTask, type ServiceExplanation, useWorkload } from "./data
 import { type LogLine, parseLogLines } from "./log-lines.ts";
 
 const MAX_LINES = 200;
-/** Each task contributes its own tail, so the logs of larger services are shown by task only. */
+/**
+ * Maximum number of tasks whose logs are merged into one view. Lines are fetched from every task,
+ * so larger services show logs for only one task at a time.
+ */
 const MAX_MERGED_TASKS = 100;
 const MIN_LINES_PER_TASK = 20;
 const PAUSE_MS = 2_000;
@@ -144,8 +147,8 @@ async function pollLogs(
       onLines(parseLogLines(new Uint8Array(await response.arrayBuffer())).slice(-MAX_LINES));
       hasLoaded = true;
     } catch (error) {
-      // The page's connection indicator reports an unreachable agent. A task that has left the
-      // history has no logs any more, so the last lines stay on the screen.
+      // Ignore network errors, because the connection indicator reports them. Also ignore a 404
+      // after the logs have loaded: the task was removed, and its last lines should stay visible.
       if (error instanceof ResponseError && (error.status !== 404 || !hasLoaded))
         onLines([
           { time: "", taskId: "", text: error.status === 404 ? t("logsRemoved") : error.message },

@@ -7,9 +7,12 @@ import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
 import type { ExplainedTask, ServiceExplanation } from "./data.ts";
 import { buildLogsHref } from "./logs.tsx";
 
-/** Maximum number of rows in each table. The page that lists all tasks has the rest. */
+/** Maximum number of rows in each table. The remaining tasks are listed on the tasks page. */
 const MAX_SHOWN = 25;
-/** The usage endpoint returns every running task, so larger services show only their total. */
+/**
+ * Maximum number of tasks for which per-task usage is fetched. The usage endpoint is not paginated,
+ * so larger services show only their total usage.
+ */
 const MAX_MEASURED_TASKS = 500;
 const ENDED = new Set(["complete", "failed", "rejected", "orphaned", "shutdown", "remove"]);
 const FAILED = new Set(["failed", "rejected", "orphaned"]);

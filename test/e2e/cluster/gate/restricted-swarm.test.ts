@@ -278,7 +278,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     await send(http(manager), "PUT", "/v1/agent/check/deregister/probe");
   });
 
-  it("denies a worker access only to administrative RPCs and to RPCs on behalf of other nodes", async () => {
+  it("allows a worker all RPCs except administrative ones and those made on behalf of another node", async () => {
     const rpc = await rpcAsWorker();
     for (const method of Object.keys(RPC_METHODS) as MethodName[]) {
       const kind = classifyMethod(method);

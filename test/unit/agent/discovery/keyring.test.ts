@@ -114,7 +114,7 @@ describe("queryKeyring", () => {
     assert.deepEqual(of.asked, []);
   });
 
-  it("sends a placeholder key to members without encryption", async () => {
+  it("replaces an invalid key with a placeholder when gossip encryption is disabled", async () => {
     const of = pool({ errors: 2 }, false);
     await queryKeyring(of, { ...QUERY, operation: "install", key: new Uint8Array(3) });
     assert.deepEqual(of.asked, [["install", new Uint8Array(16), { relayFactor: 2 }]]);

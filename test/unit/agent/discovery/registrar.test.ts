@@ -104,7 +104,7 @@ describe("agent registrations", () => {
     );
   });
 
-  it("takes a new check's status from the last definition with its ID, and keeps an existing check's status", async () => {
+  it("uses the last definition's status when a new check ID is repeated, and keeps that status on re-registration", async () => {
     const { agent } = await startAgent();
     const several = (...statuses: readonly string[]) =>
       agent.registerService(
@@ -120,7 +120,7 @@ describe("agent registrations", () => {
     assert.equal(status(), "warning");
   });
 
-  it("renames a service in the catalog but keeps the old service name and tags on the agent's local check", async () => {
+  it("keeps the old service name and tags on a local check when its service is renamed", async () => {
     const { agent, clock, catalog } = await startAgent();
     await agent.registerService(
       service("web", { id: "w", tags: ["a"], checks: [TTL] }),

@@ -251,7 +251,7 @@ for (const offsetMs of [-3_600_000, 3_600_000]) {
       });
     }
 
-    it("keeps a service that was registered after the removal in a restored snapshot", async () => {
+    it("keeps a re-registered service when a snapshot that contains its earlier removal is restored", async () => {
       const fixture = await startWithWebService(offsetMs);
       await fixture.remove({ serviceId: "web" });
       const restore = fixture.takeSnapshot();

@@ -13,7 +13,7 @@ import { dataRow, supervisedTask } from "./supervised.ts";
 const NOTHING = { secrets: [], configs: [], networks: [] };
 
 describe("the engine's container settings", () => {
-  it("include the restrictions, swap and host addresses of a single container", () => {
+  it("include a container's security options, swap limit and host port bindings", () => {
     const spec: ContainerSpec = {
       OomScoreAdj: 500,
       Devices: [{ Source: "/dev/a", Target: "/dev/b", Permissions: "r" }],

@@ -93,7 +93,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
     await servers.reached(id, "running");
   });
 
-  it("stops a task that waits for its image", async () => {
+  it("stops a task while its image is still being pulled", async () => {
     engine.hasImage = false;
     engine.onPull = () => undefined;
     const id = assign("app");

@@ -33,7 +33,7 @@ function createGuard(stored?: string) {
   return { calls, guard: new SubpathGuard(engine, { files, path: "paused" }) };
 }
 
-describe("starting a container with a bound subpath", () => {
+describe("starting a container with a bind-mounted volume subpath", () => {
   it("pauses containers that could replace the subpath, and delays the start of other containers", async () => {
     const { calls, guard } = createGuard();
     await Promise.allSettled([

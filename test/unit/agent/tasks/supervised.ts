@@ -21,7 +21,7 @@ export function supervisedTask(spec: Partial<TaskSpec>, row: Partial<TaskRow> = 
   return task({}, { spec: { ForceUpdate: 0, ContainerRestart: "always", ...spec }, ...row });
 }
 
-/** Builds a probe that runs often and acts on the first result. */
+/** Builds a probe with a short interval and with success and failure thresholds of 1. */
 export function quickProbe(action: ContainerAction): Probe {
   const thresholds = { SuccessThreshold: 1, FailureThreshold: 1 };
   return { ...action, ...thresholds, InitialDelay: 0, Interval: 200e6, Timeout: 30e9 };

@@ -14,7 +14,7 @@ function listChanges<T>(values: readonly T[]): readonly T[] {
 }
 
 describe("usage monitor and the leader's store", () => {
-  it("reports rates, and null for what the node cannot measure", async () => {
+  it("reports usage rates, and reports null for metrics that the node cannot measure", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     assert.equal(listNodeUsage(world.store)[0]?.missing, "no-data");
@@ -26,7 +26,7 @@ describe("usage monitor and the leader's store", () => {
     assert.equal(node.usage.diskReadBytesPerSecond, null);
   });
 
-  it("reports twice a minute without tasks, and every five seconds with them", async () => {
+  it("reports every 30 seconds on an idle node, and every 5 seconds on a node with tasks", async () => {
     await using world = new UsageWorld();
     const { calls } = world.addAgent("a");
     const countCallsPerMinute = async (): Promise<number> => {
@@ -41,7 +41,7 @@ describe("usage monitor and the leader's store", () => {
     assert.equal(await countCallsPerMinute(), 12);
   });
 
-  it("sums a service without a dip at the newest point, and retains ended tasks", async () => {
+  it("includes all tasks in a service's latest total when nodes report at different times, and retains the history of ended tasks", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     await world.run(2);
@@ -60,7 +60,7 @@ describe("usage monitor and the leader's store", () => {
     );
   });
 
-  it("shows a silent node as missing, and fills the gap when it returns", async () => {
+  it("shows no usage for a disconnected node, and backfills the gap when the node reconnects", async () => {
     await using world = new UsageWorld();
     const agent = world.addAgent("a");
     await world.deploy(1);
@@ -85,7 +85,7 @@ describe("usage monitor and the leader's store", () => {
     assert.deepEqual([node?.usage, node?.missing], [null, "unreachable"]);
   });
 
-  it("gives a new leader the whole hour with the next sample", async () => {
+  it("backfills an hour of history to a new leader with the next report", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     await world.deploy(1);
@@ -97,7 +97,7 @@ describe("usage monitor and the leader's store", () => {
     assert.deepEqual(listChanges(cpuCores), [TASK_CORES]);
   });
 
-  it("reports promptly from an idle node after an election", async () => {
+  it("sends an idle node's usage promptly after a leader election", async () => {
     await using world = new UsageWorld();
     const { monitor } = world.addAgent("a");
     await world.run(95);
@@ -122,7 +122,7 @@ describe("usage monitor and the leader's store", () => {
   });
 
   for (const field of ["total_inactive_file", "inactive_file"])
-    it(`falls back to the engine's stats, and subtracts ${field}`, async () => {
+    it(`falls back to Docker's stats API without cgroup access, and subtracts ${field} from memory usage`, async () => {
       await using world = new UsageWorld();
       let isUp = true;
       const object = async () => {
@@ -141,7 +141,7 @@ describe("usage monitor and the leader's store", () => {
       assert.equal(readUsage(), null);
     });
 
-  it("ignores samples from an unknown agent, and for another node's tasks", async () => {
+  it("ignores samples that an agent reports for another node or for another node's tasks", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     await world.deploy(1);
@@ -154,7 +154,7 @@ describe("usage monitor and the leader's store", () => {
     assert.equal(world.readHistory(MINUTE_MS).tasks.length, 1);
   });
 
-  it("limits the tasks in a history, but sums all of them", async () => {
+  it("limits the number of tasks listed in a usage history, but includes all tasks in the totals", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     await world.deploy(60);

@@ -26,7 +26,10 @@ const logger: Logger = {
   error: quiet,
 };
 
-/** A real monitor on a node whose host uses one core, and whose tasks use `TASK_CORES` each. */
+/**
+ * A fake agent that runs a real usage monitor. The host reports one core of CPU usage, and each
+ * task reports `TASK_CORES`.
+ */
 export class FakeAgent {
   readonly monitor: UsageMonitor;
   status: Member["status"] = "alive";

@@ -66,7 +66,7 @@ describe("a watch", () => {
     );
   });
 
-  it("does not fire when only the index has moved", () => {
+  it("does not fire when the index changes but the result does not", () => {
     const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
     core.step({ kind: "handled" });
@@ -87,7 +87,7 @@ describe("a watch", () => {
     assert.deepEqual(core.step({ kind: "waited" }), [{ kind: "ask", index: "7" }]);
   });
 
-  it("resets the index without firing when it goes backward after a restore", () => {
+  it("resets the index and does not fire when the index goes backward after a snapshot restore", () => {
     const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "70", value: {} });
     core.step({ kind: "handled" });
@@ -114,7 +114,7 @@ describe("a watch", () => {
     assert.deepEqual(core.step({ kind: "failed" }), [{ kind: "wait", ms: 5_000, failed: true }]);
   });
 
-  it("formats a key like Consul's client, as one entry or null", () => {
+  it("formats a key watch's result as a single entry or null, as Consul's client does", () => {
     const core = createCore({ type: "key", key: "a/b c" });
     const entry = {
       LockIndex: 0,
@@ -136,7 +136,7 @@ describe("a watch", () => {
     assert.equal(buildPlan({ type: "key", key: "/a/b c" }).question.path, "/v1/kv/a/b%20c");
   });
 
-  it("saves a checkpoint only after a started handler finishes", () => {
+  it("saves a checkpoint only after the handler has finished", () => {
     const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
 

@@ -67,7 +67,7 @@ for (const read of [readCompose, readStack])
     const load = (document: object) =>
       read({ "compose.yaml": JSON.stringify(document), ...FILES }, { V: "v" });
 
-    it("are each applied, reported in a warning or rejected, and security restrictions are never ignored", async () => {
+    it("either take effect or cause a warning or error, and security restrictions are never ignored", async () => {
       const problems: string[] = [];
       const baselines = new Map<string, string>();
       for (const [path, sample, context = {}] of SPECIFICATION_KEYS) {

@@ -297,5 +297,6 @@ describe("errors", () => {
     ["deep nesting", `${"- ".repeat(20_000)}x`, /^compose.yaml:1: the file nests too deeply$/],
     ["a scalar", "words", /^compose.yaml:1: a compose file is a mapping/],
   ] as const)
-    it(`locate ${title}`, async () => assert.match(await getErrors(readCompose(file)), expected));
+    it(`include the source location for ${title}`, async () =>
+      assert.match(await getErrors(readCompose(file)), expected));
 });

@@ -13,7 +13,7 @@ const repeat = (count: number, line: (index: number) => string): string =>
   Array.from({ length: count }, (_, index) => line(index)).join("");
 
 describe("an uploaded Compose project", () => {
-  it("can be the example, whose image is then pulled instead of built", async () => {
+  it("loads the example project, and pulls its image instead of building it", async () => {
     const read = (name: string): string =>
       readFileSync(new URL(`../../../../examples/compose/${name}`, import.meta.url), "utf8");
     const workload = await upload(read("compose.yaml"), { ".env": read(".env") });
@@ -21,7 +21,7 @@ describe("an uploaded Compose project", () => {
     assert.match(getWarnings(workload), /app.build: .* pull registry.example.com\/shop:latest$/);
   });
 
-  it("prefers the variables to .env, merges an override file, and accepts a BOM and CRLF", async () => {
+  it("prefers submitted variables over .env, merges an override file, and accepts a BOM and CRLF", async () => {
     const toWindows = (text: string): string => `\uFEFF${text.replaceAll("\n", "\r\n")}`;
     const workload = await upload(
       toWindows(app("environment: [A=$A, B=$B]", "env_file: ../shared.env")),
@@ -52,7 +52,7 @@ describe("an uploaded Compose project", () => {
     "services:\n  app:\n    build: .": "3: .*nothing is built",
   };
   for (const [compose, error] of Object.entries(MISSING))
-    it(`is refused by line if it needs ${compose.trim().split("\n").at(-1)?.trim()}`, async () => {
+    it(`is rejected with a line number if it depends on a local file: ${compose.trim().split("\n").at(-1)?.trim()}`, async () => {
       assert.match(await getErrors(upload(compose)), new RegExp(`^compose.yaml:${error}`));
     });
 

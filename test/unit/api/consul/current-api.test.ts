@@ -316,7 +316,7 @@ describe("the API of current Consul", () => {
     }
   });
 
-  it("counts the whole catalog for a token with only operator:read", async () => {
+  it("reports usage counts for the whole catalog to a token that has only operator:read", async () => {
     await json("PUT acl/policy", { Name: "operator", Rules: 'operator = "read"' });
     const { SecretID } = await json("PUT acl/token", { Policies: [{ Name: "operator" }] });
     const read = async () =>
@@ -354,13 +354,13 @@ describe("the API of current Consul", () => {
     assert.equal(await json("GET kv/copy/a/b?raw"), 1);
   });
 
-  it("filters a watch", async () => {
+  it("applies -filter to the results of the watch command", async () => {
     await json("PUT catalog/register", { Node: "watched", Address: "127.0.0.9" });
     const [node, ...others] = JSON.parse(await kvorum("watch -type nodes -filter Node==watched"));
     assert.deepEqual([node.Node, others], ["watched", []]);
   });
 
-  it("runs the newer check kinds and options", async () => {
+  it("runs H2PING, UDP and TLS checks, and supports the newer HTTP check options", async () => {
     const web = await listen(
       createServer((_, response) => response.writeHead(302, { Location: "/" }).end()),
     );

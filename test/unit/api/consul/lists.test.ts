@@ -76,7 +76,7 @@ describe("web UI lists", () => {
     assert.deepEqual(await names("search=N1+C"), ["c"]);
   });
 
-  it("include workloads that have no instance, unless the token may not read them", async () => {
+  it("include orchestrator services that are not in the catalog, if the token may read them", async () => {
     const workload = (Name: string, RunningTasks: number, DesiredTasks: number): object => ({
       Spec: { Name },
       ServiceStatus: { RunningTasks, DesiredTasks },

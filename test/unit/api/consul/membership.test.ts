@@ -79,7 +79,7 @@ describe("agent/join and agent/force-leave", () => {
     ]);
   });
 
-  it("lists suspected members and their accusers", async () => {
+  it("lists suspected members and the members that suspect them", async () => {
     const { ask } = await start({
       agent: {
         suspicions: ({ wan }) =>

@@ -15,7 +15,7 @@ describe("Kubernetes quantities", () => {
       assert.equal(parseQuantity(text), undefined, text);
   });
 
-  it("keep their value in canonical form", () => {
+  it("have the same value after conversion to canonical form", () => {
     const suffixes = ["", "m", "k", "M", "Ki", "Gi", "e3", "e-2"];
     for (let seed = 1; seed <= 500; seed++) {
       const random = createSeededRandom(seed);

@@ -69,7 +69,7 @@ describe("the scaling decision", () => {
     assert.match(decide([0, 0], { metrics: [CPU, memory] }), /to 4 replicas: memory is at 256 MiB/);
   });
 
-  it("stays within the bounds, and leaves a service with 0 replicas off", () => {
+  it("stays within the minimum and maximum, and does not scale up a service with 0 replicas", () => {
     assert.match(decide([1, 1], { max: 3 }), /to 3 .*but the maximum is 3/);
     assert.match(decide([0, 0], { min: 2 }), /^keeping 2 .*but the minimum is 2/);
     assert.equal(decide(["missing"], { min: 2 }), "scaling from 1 to 2 replicas: the minimum is 2");
@@ -96,11 +96,11 @@ describe("the scaling decision", () => {
     assert.match(decide([1, 1, "warming"]), /^scaling from 3 to 4 /);
   });
 
-  it("removes replicas that never started once the load is gone", () => {
+  it("scales down when load is low, even if some replicas are still starting", () => {
     assert.match(decide([0.1, "starting", "starting"]), /^scaling from 3 to 1 /);
   });
 
-  it("only scales up during a rollout, and not at all while it is paused", () => {
+  it("does not scale down during a rollout, and does not scale up while the rollout is paused", () => {
     assert.match(
       decide([0, 0], {}, { obstacle: "rollout" }),
       /^keeping 2 .*rollout is in progress/,
@@ -117,7 +117,7 @@ describe("the scaling decision", () => {
     assert.match(after(4, 300_000), /^scaling from 4 to 1 /);
   });
 
-  it("applies the selected rate to the count at the start of its period", () => {
+  it("calculates the selected rate limit from the replica count at the start of the limit's period", () => {
     const rates = [
       { unit: "replicas", value: 3, periodMs: 60_000 },
       { unit: "percent", value: 50, periodMs: 60_000 },

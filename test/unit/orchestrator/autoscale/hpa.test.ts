@@ -16,9 +16,13 @@ function buildHpa(kind: string, spec: object = {}): object {
   return { spec: { scaleTargetRef: { kind, name: "web" }, maxReplicas: 6, metrics, ...spec } };
 }
 
-/** Spreads a load over the running tasks. Each of them uses 100 MiB. */
+/**
+ * Simulates a CPU load of `cores`, divided evenly among the running tasks. Each task also uses 100
+ * MiB of memory.
+ */
 async function runLoad(swarm: KubeSwarm, cores: number, seconds: number): Promise<void> {
-  // The autoscaler loads its code in real time, during which virtual time must not pass.
+  // Wait for the autoscaler's dynamic import, which takes real time, before advancing the virtual
+  // clock.
   await until("the first status", () => swarm.get(KIND, "web")?.status?.conditions, undefined, 1);
   await runSeconds(swarm, seconds, () => {
     const ids = [...swarm.nodes.values()].flatMap(({ running }) => running);
@@ -63,7 +67,7 @@ describe("a HorizontalPodAutoscaler", () => {
       assert.deepEqual(sizes, ["New size: 1", "New size: 4"]);
     });
 
-  it("scales on a container's memory, and takes over the replicas field", async () => {
+  it("scales on a container's memory usage, and becomes the field manager of spec.replicas", async () => {
     await using swarm = await KubeSwarm.start();
     await using _term = startAutoscaler(swarm);
     const fieldsV1 = { "f:spec": { "f:replicas": {}, "f:selector": {} } };

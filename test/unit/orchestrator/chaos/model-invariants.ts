@@ -28,7 +28,10 @@ export function findModelViolation(view: SwarmView): string | undefined {
   return undefined;
 }
 
-/** Returns the first rule of ordering or availability that a plan violates. */
+/**
+ * Describes the first ordering or availability rule that a plan violates, or returns `undefined` if
+ * there is no violation.
+ */
 export function findPlanViolation(
   view: SwarmView,
   changes: readonly SwarmChange[],

@@ -208,7 +208,7 @@ describe("Workload.Apply", () => {
   });
 });
 
-describe("Docker's view of objects from other front ends", () => {
+describe("Docker API access to objects created through Compose or Kubernetes", () => {
   it("hides fields that Docker does not support, and preserves them across an update", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, PROJECT);

@@ -82,7 +82,7 @@ describe("the autoscaling labels", () => {
     }
   });
 
-  it("warn about a target that tasks cannot exceed", async () => {
+  it("cause a warning when the usage target is too high to ever trigger scaling up", async () => {
     await using swarm = createSwarm();
     const created = await swarm.requestOk(
       "POST /services/create",
@@ -93,7 +93,7 @@ describe("the autoscaling labels", () => {
 });
 
 describe("the replica count of an autoscaled service", () => {
-  it("starts within the bounds, and follows them when they change", async () => {
+  it("is clamped to the minimum and maximum on creation and when those limits change", async () => {
     await using swarm = createSwarm();
     await swarm.requestOk("POST /services/create", buildSpec(BOUNDS, 1));
     assert.equal(swarm.replicas, 2);
@@ -101,7 +101,7 @@ describe("the replica count of an autoscaled service", () => {
     assert.equal(swarm.replicas, 5);
   });
 
-  it("survives a redeploy and a rollback, until the labels are removed", async () => {
+  it("is preserved across a redeploy and a rollback while the autoscaling labels are set", async () => {
     await using swarm = createSwarm();
     await swarm.requestOk("POST /services/create", buildSpec(BOUNDS));
     swarm.autoscale(6);
@@ -116,7 +116,7 @@ describe("the replica count of an autoscaled service", () => {
     assert.equal(swarm.replicas, 3);
   });
 
-  it("does not make an applied file differ from the service", async () => {
+  it("is not reported as a change when the same spec is applied again", async () => {
     await using swarm = createSwarm();
     const apply = { services: [serviceSpecSchema(buildSpec(BOUNDS), "spec")] };
     await handleControlRequest(swarm.context, "Workload.Apply", { apply });
@@ -126,7 +126,7 @@ describe("the replica count of an autoscaled service", () => {
     assert.equal(swarm.replicas, 6);
   });
 
-  it("can be set to 0 and back by hand", async () => {
+  it("can be manually scaled to 0 and back up", async () => {
     await using swarm = createSwarm();
     await swarm.requestOk("POST /services/create", buildSpec(BOUNDS));
     await swarm.update(buildSpec(BOUNDS, 0));

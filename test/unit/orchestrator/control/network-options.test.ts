@@ -8,7 +8,7 @@ const subnet = (Subnet: string, more: object = {}): object => ({
   IPAM: { Config: [{ Subnet, ...more }] },
 });
 
-/** The fields of a request, and the warning that they cause. */
+/** Accepted network creation requests, each with a pattern for the expected warning. */
 const ACCEPTED: readonly (readonly [object, RegExp])[] = [
   [
     {

@@ -92,7 +92,7 @@ describe("Deployments", () => {
   });
 
   for (const image of ["web:1", "web:2"])
-    it(`keeps orphaned pods running, and adopts them for a template with ${image}`, async () => {
+    it(`keeps orphaned pods running, and adopts them when the Deployment is recreated with image ${image}`, async () => {
       await using swarm = await KubeSwarm.start();
       swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
       await swarm.run(1000);
@@ -132,7 +132,7 @@ describe("StatefulSets", () => {
     assert.equal(after.spec.nodeName, before?.spec.nodeName);
   });
 
-  it("describes a recreated pod below the partition with its old template", async () => {
+  it("recreates a pod from its old template when its ordinal is below the partition", async () => {
     await using swarm = await KubeSwarm.start();
     const spec = { replicas: 1, updateStrategy: { rollingUpdate: { partition: 1 } } };
     swarm.apply("StatefulSet", "db", buildWorkload("db:1", spec));
@@ -222,7 +222,7 @@ describe("Jobs", () => {
 });
 
 describe("standalone pods and nodes", () => {
-  it("keeps a pod's task when its labels change, and stops it on deletion", async () => {
+  it("keeps a pod's task when the pod's labels change, and stops the task when the pod is deleted", async () => {
     await using swarm = await KubeSwarm.start();
     swarm.apply("Pod", "one", { spec: buildTemplate("web:1").spec });
     await swarm.run(1000);

@@ -103,7 +103,7 @@ describe("stream relay", () => {
     assert.equal(node.signal.aborted, true);
   });
 
-  it("fails a stream without an exit code when leadership ends", async () => {
+  it("fails an open stream when the server loses leadership", async () => {
     const harness = new Harness();
     const client = harness.wrap((await harness.connect()).client);
     const output = client.readOutput(async () => undefined);
@@ -111,7 +111,7 @@ describe("stream relay", () => {
     await assert.rejects(output, { code: "unavailable" });
   });
 
-  it("offers a stream only to the target node, repeats the offer, and withdraws it on timeout", async () => {
+  it("notifies only the target node of a new stream, and retries until the request times out", async () => {
     const harness = new Harness();
     const timedOut = assert.rejects(harness.open(), { code: "timeout" });
     const other = harness.relay.accept("other");
@@ -131,7 +131,7 @@ describe("stream relay", () => {
     assert.equal(harness.wakeUps, 0);
   });
 
-  it("limits the size of a call and the number of streams", async () => {
+  it("rejects oversized frames and streams beyond the concurrency limit", async () => {
     const harness = new Harness();
     const keys = await harness.connect();
     const oversized = [data(Buffer.alloc(MAX_STREAM_SEND_BYTES))];

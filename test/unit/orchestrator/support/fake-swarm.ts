@@ -364,7 +364,7 @@ export function seeded(seed: number): { int(below: number): number } {
   let state = seed;
   return {
     int: (below) => {
-      // Mulberry32: small, and good enough for scenarios.
+      // Mulberry32, a small seeded PRNG that is sufficient for tests.
       state = (state + 0x6d2b79f5) | 0;
       let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
       mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;

@@ -154,7 +154,7 @@ describe("server ACL enforcement", () => {
     for (const name of ["no-host", "older"]) fixture.token(name, { policies: [{ id: name }] });
     const hostDenied = { ...denied, detail: "host: write, token accessor of no-host" };
 
-    it("requires the host rule unless the token's policies were created before that rule existed", () => {
+    it("denies host access if a policy denies it, but allows it if no policy has a host rule", () => {
       assert.throws(() => fixture.access.checkHost("no-host"), hostDenied);
       fixture.access.checkHost("older");
     });
@@ -386,7 +386,7 @@ describe("server ACL enforcement", () => {
     assert.equal(findOrphanedNodeTokens(fixture.state).length, 1);
   });
 
-  it("reports the denied writes of a transaction but not its reads", async () => {
+  it("reports errors for a transaction's unauthorized writes but not for its unauthorized reads", async () => {
     const fixture = new Fixture();
     fixture.policy("p", 'key "a" { policy = "write" }');
     fixture.token("secret", { policies: [{ id: "p" }] });

@@ -72,7 +72,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
   });
   after(() => scope[Symbol.asyncDispose]());
 
-  it("authorizes every KV verb as Consul does, in read-only and in writing transactions", async () => {
+  it("authorizes every KV verb as Consul does in both read-only and read-write transactions", async () => {
     const tokens = {
       none: await createToken("kv-none", 'key "other" { policy = "write" }'),
       read: await createToken(
@@ -101,7 +101,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
         }
   });
 
-  it("filters the overview and the events of services by the token", async () => {
+  it("filters the overview and service events by the token's permissions", async () => {
     const Check = { CheckID: "c", Name: "c", ServiceID: "secret", Status: "critical" };
     const Service = { Service: "secret" };
     await manage("PUT", "catalog/register", { Node: "shown", Address: "10.0.0.3", Service, Check });
@@ -178,7 +178,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     assert.equal((await call("PUT", "txn", token, [own])).status, 200);
   });
 
-  it("lists keys in the journal only for a token that may list them", async () => {
+  it("shows key names in the journal only to a token with list access", async () => {
     const reader = await createToken("reader", 'key_prefix "s/" { policy = "read" }');
     const lister = await createToken("lister", 'key_prefix "s/" { policy = "list" }');
     await manage("PUT", "kv/s/a", "x");

@@ -185,7 +185,7 @@ describe("keys from a key server", () => {
     await assert.doesNotReject(setUp().login({ JWKSURL: url }, sign()));
   });
 
-  it("caches keys, picks up new ones, drops withdrawn ones and survives an outage", async (t) => {
+  it("caches keys, follows key rotation and keeps using cached keys during an outage", async (t) => {
     const server = { fetches: 0, status: 200, keys: [toJwk(EC.publicKey)] };
     const JWKSURL = await serve(t, (_request, response) => {
       server.fetches++;
@@ -221,7 +221,7 @@ describe("keys from a key server", () => {
     await check({ JWKSURL }, true);
   });
 
-  it("requires the issuer of the OpenID Connect provider", async (t) => {
+  it("rejects a token whose issuer does not match the OpenID Connect provider", async (t) => {
     const issuer: string = await serve(t, (_request, response) =>
       response.end(JSON.stringify({ issuer, jwks_uri: issuer, keys: [toJwk(EC.publicKey)] })),
     );

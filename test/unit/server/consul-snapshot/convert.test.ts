@@ -57,14 +57,14 @@ describe("converting a Consul snapshot", () => {
     assert.equal(tables.tombstones.rows.get("gone"), 19);
   });
 
-  it("gives the same state however the input is chunked", async () => {
+  it("produces the same state regardless of the input's chunk size", async () => {
     const bytes = await readFixtureState("catalog");
     const expected = (await restore(bytes)).state.stateHash();
     for (const size of [1, 7, 1000])
       assert.equal((await restore(bytes, size)).state.stateHash(), expected);
   });
 
-  it("counts unknown, peered and namespaced records instead of restoring them", async () => {
+  it("skips and counts records of unknown types, peer clusters and other namespaces", async () => {
     const { state, warnings } = await restore(
       encodeState([
         [32, { IP: Buffer.of(240, 0, 0, 1) }],
@@ -131,12 +131,12 @@ describe("converting a Consul snapshot", () => {
     assert.match(warnings.join(), /Skipped 1 ConfigEntry.*service-intentions is not supported/);
   });
 
-  it("names a policy whose rules are invalid", async () => {
+  it("includes the policy's name in the error if its rules are invalid", async () => {
     const state = encodeState([[19, { ID: "p", Name: "broken", Rules: "key {", ...INDEXES }]]);
     await assert.rejects(restore(state), { code: "corrupt", message: /policy "broken"/ });
   });
 
-  it("rejects a truncated state, and never crashes on a damaged one", async () => {
+  it("rejects truncated input and does not crash on corrupted input", async () => {
     const random = createSeededRandom(1);
     for (const name of ["acl", "catalog"]) {
       const bytes = await readFixtureState(name);

@@ -48,14 +48,14 @@ describe("repeated journal events", () => {
     ]);
   });
 
-  it("reach a follower that has seen the first occurrence", () => {
+  it("are delivered to a reader that has already seen the first occurrence", () => {
     const journal = createJournal();
     for (const what of [failure("a"), DEPLOYED, failure("b")]) journal.record(what);
     const [event, ...rest] = read(journal, { journal: "j", after: 2 });
     assert.deepEqual([event?.id, event?.merged?.firstId, rest], [3, 1, []]);
   });
 
-  it("stay separate if they differ, are far apart, or are deployments", () => {
+  it("are not merged if their details differ, the merge window has passed or they are deployments", () => {
     const clock = { now: 0 };
     const journal = createJournal(clock);
     for (const what of [failure("a"), failure("b", 2), DEPLOYED, DEPLOYED]) journal.record(what);
@@ -77,7 +77,7 @@ describe("journal events about workloads", () => {
     assert.deepEqual(list({ service: "WEB" }), [SCALED, failure("a")]);
   });
 
-  it("are reduced to deployments for a reader that does not request them", () => {
+  it("are converted to deployment events or omitted if the reader does not request workload events", () => {
     assert.deepEqual(list({ workloads: undefined }), [{ ...paused, cause: "" }, changed]);
     assert.deepEqual(list({ kinds: ["deployment"] }), [paused, changed]);
   });

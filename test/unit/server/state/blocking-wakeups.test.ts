@@ -151,7 +151,7 @@ const TABLE: readonly (readonly [
 
 describe("a blocking query", () => {
   for (const [change, applyChange, answered] of TABLE) {
-    it(`returns only if its result is affected when ${change}`, () => {
+    it(`returns only if the change affects its result: ${change}`, () => {
       const seen = READS.map(([name, read]) => {
         const bench = setUp();
         const before = read(bench);
@@ -177,7 +177,7 @@ describe("a blocking query", () => {
     });
   }
 
-  it("for an unknown service returns when that service is registered, but not when other services are", () => {
+  it("returns for a previously unknown service only when that service is registered", () => {
     const read: Read = ({ store }, watch) =>
       store.health.serviceNodes({ ...WEB, service: "nobody" }, watch);
     for (const [service, woken] of [

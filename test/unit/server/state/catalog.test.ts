@@ -183,13 +183,13 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     return checked;
   };
 
-  it("uses the service's own index, or the catalog index for an unknown service if no service was ever removed", () => {
+  it("uses the catalog index for an unknown service if no service was ever removed", () => {
     const bench = createThreeNodes();
     bench.node("n4");
     assert.deepEqual([index(bench, "web"), index(bench, "db"), index(bench, "none")], [5, 6, 7]);
   });
 
-  it("advances when an instance is removed, and uses the latest service removal index once no instance remains", () => {
+  it("advances when an instance is removed, and falls back to the last removal index for a deleted service", () => {
     const bench = createThreeNodes();
     const deregister = (nodeName: string, serviceId: string) =>
       assertDone(bench.run("catalog.deregister", { node: nodeName, serviceId, checkId: "" }));
@@ -229,7 +229,7 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     );
   });
 
-  it("reports 1 for a missing node and the catalog's index for an existing one", () => {
+  it("reports index 1 for a missing node and the catalog's index for an existing node", () => {
     const bench = createThreeNodes();
     assert.deepEqual(bench.store.catalog.nodeServices("no"), { index: 1, value: undefined });
     assert.equal(bench.store.catalog.nodeServices("n1").shown, 6);

@@ -11,7 +11,7 @@ import { createHarnessAtVersion, snapshotChunks } from "./versioned-states.ts";
 
 describe("the cluster version", () => {
   for (const version of [0, 1, 2]) {
-    it(`is carried by snapshots at version ${version}`, async () => {
+    it(`is preserved by a snapshot and restore at version ${version}`, async () => {
       const chunks = snapshotChunks(createHarnessAtVersion(version));
       const { format, logVersion } = await inspectSnapshot(chunks);
       assert.deepEqual(
@@ -35,7 +35,7 @@ describe("the cluster version", () => {
     assert.equal(bench.store.clusterVersion, 2);
   });
 
-  it("is visible in a log entry before the entry is applied", () => {
+  it("can be read from a log entry before the entry is applied", () => {
     assert.equal(getEntryLogVersion(encodeCommand({ type: "kv.reap", body: { upTo: 1 } })), 0);
     assert.equal(
       getEntryLogVersion(encodeCommand({ type: "version.raise", body: { version: 2 } })),

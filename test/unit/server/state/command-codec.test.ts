@@ -116,7 +116,7 @@ describe("command codec", () => {
     });
   });
 
-  it("rejects a command that cannot be decoded again", () => {
+  it("refuses to encode a command that would fail to decode", () => {
     for (const port of [1e300, 1.5, 2 ** 53])
       assert.throws(
         () =>

@@ -69,7 +69,7 @@ describe("the journal events of a task", () => {
 });
 
 describe("the journal events of a service", () => {
-  it("tell automatic scaling from manual scaling and from other changes", async () => {
+  it("distinguish between autoscaling, manual scaling and other changes", async () => {
     await using swarm = createSwarm(0);
     const scale = (count: number, more: Partial<ServiceRow> = {}): readonly unknown[] => {
       const before = swarm.service("web");

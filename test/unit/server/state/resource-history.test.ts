@@ -15,7 +15,7 @@ function buildCreation(kind: "ConfigMap" | "Lease", index: number): ResourceChan
 }
 
 describe("history of Kubernetes objects", () => {
-  it("expires a watch only if a change to its resource kind was evicted before the watch received it", () => {
+  it("expires a watch only if it missed an evicted change to its own resource kind", () => {
     const history = new ResourceHistory();
     for (let index = 1; index <= MAX_RESOURCE_HISTORY + 2; index++)
       history.add(buildCreation("Lease", index));

@@ -163,7 +163,7 @@ describe("a restore that keeps the membership", () => {
     assert.deepEqual([changed.length, changed[0]?.id], [1, "here"]);
   });
 
-  it("keeps the node tokens and the caller's token, and leaves ACL bootstrap closed", () => {
+  it("keeps the node tokens and the caller's token, and does not allow a new ACL bootstrap", () => {
     const running = new Replica(
       [cluster("new"), node("n1", "h1")],
       [token("admin"), token("other"), token("n1-token", "n1")],

@@ -84,7 +84,7 @@ describe("a restore through the log", () => {
     assert.ok(replica.set("later") > index);
   });
 
-  it("advances the cluster's index past the snapshot's when the snapshot has higher indexes", async () => {
+  it("keeps indexes monotonic when the snapshot's index is higher than the cluster's", async () => {
     const old = new Replica();
     const written = old.set("old", 5_000);
     const young = new Replica();

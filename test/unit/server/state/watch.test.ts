@@ -306,7 +306,7 @@ describe("WatchSet", () => {
     assert.equal(bench.store.hub.watched, 0);
   });
 
-  it("throws unless it is armed in the same tick as its reads", () => {
+  it("throws if wait is called before any read or after the state has changed", () => {
     const bench = new StoreHarness();
     const watch = new WatchSet();
     bench.store.kv.get(key("a"), watch);

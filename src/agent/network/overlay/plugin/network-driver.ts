@@ -63,8 +63,8 @@ export function createNetworkDriver(host: NetworkHost): PluginHandlers {
         getStringField(request, "NetworkID"),
         endpointId,
       );
-      // The engine adds routes for the container's own subnets itself, and fails if one already
-      // exists.
+      // Omit the container's own subnets. Docker Engine adds those routes itself, and fails if a
+      // route already exists.
       const others = subnets.filter(
         (subnet) =>
           endpoints

@@ -57,7 +57,10 @@ export async function writeTokenExpansion(
   return `"ExpandedPolicies":[${[...policies].join(",")}],"ExpandedRoles":[${expandedRoles}],${agent.slice(1, -1)}`;
 }
 
-/** Encodes the policies that identities and templates stand for. */
+/**
+ * Encodes the policies that are generated from service identities, node identities and policy
+ * templates.
+ */
 function writeIdentities(grants: Grants): readonly string[] {
   return [
     ...grants.serviceIdentities.map(({ serviceName, datacenters }) => ({

@@ -72,7 +72,10 @@ function validateConfigReference(
   return input;
 }
 
-/** Validates the privileges. As in Docker, an unset credential spec or context is `null`. */
+/**
+ * Validates and normalizes a container's privileges. As in Docker, an unset credential spec or
+ * SELinux context is stored as `null`.
+ */
 function normalizePrivileges({
   CredentialSpec,
   SELinuxContext,

@@ -25,8 +25,8 @@ interface ServiceRoute {
 }
 
 /**
- * Handles `GET /services/{id}/details`, a Kvorum extension that describes a service in the same
- * form for every front end, including the parts that Docker's JSON has no fields for.
+ * Handles `GET /services/{id}/details`, a Kvorum extension. It describes Docker, Compose and
+ * Kubernetes services in one format, including settings that Docker's JSON cannot represent.
  */
 export const getServiceDetails: ReadHandler = (call) => {
   const { view } = call;
@@ -166,7 +166,10 @@ function listVersions({ spec, specIndex, versions }: ServiceRow): readonly objec
   });
 }
 
-/** Returns the names of the fields that differ. Scaling is not a change of version. */
+/**
+ * Returns the names of the fields that differ between two specs. The mode is ignored, because
+ * scaling does not create a new version.
+ */
 function listChangedFields(before: ServiceSpec, after: ServiceSpec): readonly string[] {
   const [old, current] = [flattenSpec(before), flattenSpec(after)];
   return Object.keys({ ...old, ...current }).filter((name) => !deepEqual(old[name], current[name]));
@@ -175,7 +178,8 @@ function listChangedFields(before: ServiceSpec, after: ServiceSpec): readonly st
 function flattenSpec(spec: ServiceSpec): Readonly<Record<string, unknown>> {
   const { Mode: _mode, TaskTemplate, ...service } = spec;
   const { ContainerSpec, ...task } = TaskTemplate;
-  // Each of the three levels has its own labels.
+  // The service, the task and the container each have a `Labels` field, so combine them instead of
+  // letting one overwrite the others.
   const Labels = [service.Labels, task.Labels, ContainerSpec?.Labels];
   return { ...service, ...task, ...ContainerSpec, Labels };
 }

@@ -31,8 +31,8 @@ function withMain(spec: ServiceSpec, ContainerSpec: ContainerSpec): ServiceSpec 
 }
 
 /**
- * Performs a three-way merge. `visible` is the stored value as the client would send it back
- * unchanged. The parts that the client did not edit stay exactly as stored.
+ * Performs a three-way merge. `visible` is the merge base: what the client would have sent if it
+ * had changed nothing. Parts that the client did not edit keep their stored value.
  */
 function merge(stored: unknown, visible: unknown, edited: unknown): unknown {
   if (deepEqual(visible, edited)) return stored;

@@ -13,7 +13,8 @@ export default {
   steps: [
     "docker service create -d --no-resolve-image --name web --replicas 0 -e A=1 -e B=2 idle:1",
     "docker service update -d web",
-    // The docker CLI merges the variables in a Go map, so it sends them in random order.
+    // Sort `Env`, because the docker CLI merges environment variables in a Go map and sends them in
+    // random order.
     up("--env-add C=3 --env-add A=9 --env-rm B", box, { sort: "Env" }),
     up("--env-rm A --env-rm nosuch"),
     up("--args \"sh -c 'sleep 100'\""),

@@ -96,7 +96,7 @@ describe("planIptablesChanges", () => {
     assert.deepEqual(plan("-A FORWARD -j USER", "-A FORWARD -j OTHER", "-A FORWARD -j OWN"), []);
   });
 
-  it("reorders a jump rule so that it follows the rule that must come first", () => {
+  it("moves a misplaced jump rule to after the rule that must precede it", () => {
     assert.deepEqual(plan("-A FORWARD -j OWN", "-A FORWARD -j USER"), [
       "-D FORWARD -j OWN",
       "-I FORWARD 2 -j OWN",

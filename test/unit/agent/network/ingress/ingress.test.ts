@@ -151,7 +151,7 @@ describe("the ingress proxy", () => {
     assert.equal(await send(), "early");
   });
 
-  it("aborts the response when the task truncates it, and returns 502 for an invalid one", async () => {
+  it("aborts a truncated task response, and returns 502 for a malformed response", async () => {
     const task = await startTask("a", ({ socket, url }) => {
       const truncated = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n";
       socket.end(url === "/app/short" ? truncated : "nonsense\r\n");
@@ -161,7 +161,7 @@ describe("the ingress proxy", () => {
     assert.equal(await send(), "502 Bad Gateway");
   });
 
-  it("sends headers before the body, and closes the task's connection when the client leaves", async () => {
+  it("forwards response headers before the body arrives, and closes the task's connection when the client disconnects", async () => {
     let isClosed = false;
     const task = await startTask("a", (_, response) =>
       response.on("close", () => (isClosed = true)).flushHeaders(),
@@ -291,7 +291,7 @@ describe("the ingress proxy", () => {
     assert.equal(await send(), "503 Service Unavailable");
   });
 
-  it("takes priority over endpoints that publish its port, and returns the port to the oldest endpoint", async () => {
+  it("takes its port from an endpoint while routes exist, and then releases the port to the oldest endpoint", async () => {
     const published = [HTTP_PORT];
     const endpoints = [
       buildEndpoint("young", [(await startTask("young")).info], { published, createIndex: 2 }),

@@ -80,11 +80,11 @@ describe("ResponseParser", () => {
     assert.equal(parse([CHUNKED], "HEAD"), "200 [] reusable");
   });
 
-  it("prevents the reuse of a connection with data after the response", () => {
+  it("marks a connection as not reusable when extra data follows the response", () => {
     assert.equal(parse([`${OK}Content-Length: 1\r\n\r\nx${OK}`]), "200 [x] closed");
   });
 
-  it("hands over the data that follows status 101", () => {
+  it("passes the bytes after a 101 response to the upgrade handler", () => {
     assert.equal(parse(["HTTP/1.1 101 Switching\r\nUpgrade: a\r\n\r\nhi"]), "101 [hi] upgraded");
   });
 

@@ -34,7 +34,7 @@ function service(id: string, name: string, ...tasks: readonly TrafficTask[]): Tr
 }
 
 describe("ServiceNames", () => {
-  it("resolves Swarm services, but not pods, under the last search domain of a pod", () => {
+  it("resolves Swarm services, but not Kubernetes workloads, as NAME.cluster.local", () => {
     const names = new ServiceNames();
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3"])));
     names.update("s2", {
@@ -87,7 +87,7 @@ describe("ServiceNames", () => {
       assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
   });
 
-  it("resolves the same after incremental updates as after a single full update", () => {
+  it("returns the same results after incremental updates as after a single full update", () => {
     const [a, b, c] = [
       task("a", ["front", "10.1.0.3", "www"]),
       task("b", ["front", "10.1.0.4", "www"]),
